@@ -11,7 +11,7 @@ test('a new job that goes first does not hide the age of those behind it', async
   const scene = new QueueScene(cluster)
   for (const priority of [0, 3]) {
     const name = `priority-${priority}`
-    await scene.createOnTopic({ name, direct: true })
+    await scene.create({ name })
     await scene.atStorage('POST', `/queues/${name}/tracked/change`, {
       changes: [
         { add: { value: '1', priority, addedAt: Date.now() - 2 * HOUR_MS } },
@@ -25,7 +25,7 @@ test('a new job that goes first does not hide the age of those behind it', async
 test('an event with a timestamp in the future ages from when it becomes a job', async () => {
   await using cluster = await InnerCluster.start()
   const scene = new DeliveryScene(cluster)
-  await scene.createOnTopic({ name: 'mails', direct: true, lockMs: 3 * HOUR_MS })
+  await scene.create({ name: 'mails', lockMs: 3 * HOUR_MS })
   await scene.send('mails', ['first', { value: 'ahead', timestamp: Date.now() + HOUR_MS - 60_000 }])
   await scene.take('mails', 1)
   await until('both are jobs', async () => (await scene.describe('mails')).tracked!.unsent === 1)
@@ -33,16 +33,11 @@ test('an event with a timestamp in the future ages from when it becomes a job', 
   assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
 })
 
-for (const kind of ['direct', 'tracked'] as const)
-  test(`a ${kind} job whose sender's clock is ahead ages from when it is added`, async () => {
-    await using cluster = await InnerCluster.start()
-    const scene = new DeliveryScene(cluster)
-    const queue = await queueIn(scene, 'mails', kind)
-    await queue.add(['ahead'], { addedAt: Date.now() + HOUR_MS - 60_000 })
-    await until(
-      'it is available',
-      async () => (await scene.describe('mails')).tracked!.unsent === Number(kind === 'direct'),
-    )
-    await scene.advance(2 * HOUR_MS)
-    assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
-  })
+test("a job whose sender's clock is ahead ages from when it is added", async () => {
+  await using cluster = await InnerCluster.start()
+  const scene = new DeliveryScene(cluster)
+  const queue = await queueIn(scene, 'mails')
+  await queue.add(['ahead'], { addedAt: Date.now() + HOUR_MS - 60_000 })
+  await scene.advance(2 * HOUR_MS)
+  assert.equal(Math.round((await scene.describe('mails')).oldestAvailableMs / HOUR_MS), 2)
+})

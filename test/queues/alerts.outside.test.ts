@@ -44,7 +44,7 @@ test(
     await using connection = connect({ urls: cluster.urls })
     const scene = new QueueScene({ storage: [broker], write } as any)
     for (const [name, { settings }] of Object.entries(QUEUES)) {
-      const queue = await connection.createQueue(name, { direct: true, lockMs: 3 * HOUR_MS, ...settings })
+      const queue = await connection.createQueue(name, { lockMs: 3 * HOUR_MS, ...settings })
       await queue.sendMany(Array.from({ length: 40 }, (_, value) => ({ key: 'acme', value })))
       if (name.endsWith('dead')) await scene.kill(name, 40)
     }

@@ -2,16 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { DmqError } from '../../src/shared/base/errors.ts'
 import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
-import { Reconciler } from '../../src/storage-node/delivery/on-topic/reconciler.ts'
-import { Queues } from '../../src/storage-node/delivery/operators/queues.ts'
-import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
-import { afterFirstRead, KINDS, type Kind, named, queueIn } from './many-jobs-scene.ts'
+import { named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const OF_KEY = { action: 'purge', state: 'unfinished', filter: { key: 'gone' } } as const
@@ -19,207 +15,64 @@ const OF_KEY = { action: 'purge', state: 'unfinished', filter: { key: 'gone' } }
 describe('changes of many jobs', () => {
   const shared = sharedScene(1)
   let queues = 0
-  const newQueue = (kind: Kind, more = {}) => queueIn(shared.scene, `many-${++queues}`, kind, more)
+  const newQueue = (more = {}) => queueIn(shared.scene, `many-${++queues}`, more)
 
-  test('a purge of the available jobs takes a tracked one whose status has not heard that its lock has ended', async t => {
-    const queue = await newQueue('tracked', { lockMs: 1_000, backoff: 'off' })
-    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
-    await queue.send(['a'])
-    await shared.scene.take(queue.name, 1)
-    await until('its lock has ended', async () => (await queue.phases()).available === 1)
-    const { table } = queue.tracked().store
-    assert.equal(table.count('active'), 1)
-    const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
-    const statuses = (['active', 'ready', 'waiting', 'delayed'] as const).map(list => table.count(list))
-    assert.deepEqual([changed, statuses], [1, [0, 0, 0, 0]])
-  })
-
-  for (const [ends, beside] of [
-    ['lock', ''],
-    ['backoff', ''],
-    ['backoff', ', beside another purge'],
-  ])
-    test(`a purge of the available jobs takes a tracked one whose ${ends} ends after the statuses were passed${beside}`, async t => {
-      const queue = await newQueue('tracked', { order: 'key', lockMs: HOUR_MS / 2 })
-      const { check } = Reconciler.prototype
-      t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
-      await queue.send(['a'], 'k')
-      await (ends === 'lock' ? shared.scene.take(queue.name, 1) : queue.fail(1))
-      const { store, onTopic } = queue.tracked()
-      const { drop } = Queues.prototype
-      t.mock.method(
-        Queues.prototype,
-        'drop',
-        async function (this: Queues, ...given: Parameters<typeof drop>) {
-          await shared.scene.advance(HOUR_MS)
-          await queue.untilPhases({ available: 1 })
-          const dropped = await drop.apply(this, given)
-          if (beside) await queue.changeAll({ action: 'purge', state: 'retrying' })
-          // At this moment the job has a status, and no record.
-          await check.call(onTopic!.reconciler)
-          return dropped
-        },
-        { times: 1 },
-      )
-      const { changed } = await queue.changeAll({ action: 'purge', state: 'available' })
-      assert.deepEqual([changed, await queue.states('a'), onTopic!.reconciler.repairs], [1, [undefined], 0])
-      assert.equal(store.table.count('waiting'), 0)
-    })
-
-  for (const order of ['none', 'key'] as const)
-    for (const [ends, purged] of [
-      ['before', 4],
-      ['after', 5],
-    ] as const)
-      test(`a purge counts tracked jobs that begin meanwhile by their fate: they end ${ends} it has come to them, order ${order}`, async t => {
-        const { scene } = shared
-        const queue = await newQueue('tracked', { order, backoff: 'off' })
-        await scene.send(queue.name, named('job', 5))
-        let end = async () => {}
-        const { count } = TopicSource.prototype
-        t.mock.method(
-          TopicSource.prototype,
-          'count',
-          async function (this: TopicSource) {
-            const [first, second] = await scene.take(queue.name, 4)
-            const outcomes = { accept: [first!.receipt], release: [{ receipt: second!.receipt }] }
-            if (ends === 'before') await scene.acknowledge(queue.name, outcomes)
-            else end = async () => void (await scene.acknowledge(queue.name, outcomes))
-            return count.call(this)
-          },
-          { times: 1 },
-        )
-        const { dropAll } = Queues.prototype
-        t.mock.method(Queues.prototype, 'dropAll', async function (this: Queues, group: string) {
-          assert.deepEqual(await scene.receive(queue.name), [])
-          return dropAll.call(this, group).finally(end)
-        })
-        const { changed } = await queue.changeAll({ action: 'purge', state: 'unfinished' })
-        const left = await queue.list({ state: 'all' })
-        assert.deepEqual(
-          [changed, left.length, (await queue.phases()).completed],
-          [purged, 5 - purged, 5 - purged],
-        )
-      })
-
-  for (const action of ['purge', 'remove'] as const)
-    test(`a ${action} keeps a worker from the record of a job whose status it has just taken`, async t => {
-      const { scene } = shared
-      const queue = await newQueue('tracked', { order: 'key', backoff: 'off' })
-      await scene.send(queue.name, ['job'])
-      const [job] = await scene.take(queue.name, 1)
-      await scene.acknowledge(queue.name, { release: [{ receipt: job!.receipt }] })
-      await until('it waits', async () => queue.tracked().store.table.count('waiting') === 1)
-      const { leaders } = scene.cluster.nodes.running[0]!.jobs
-      const change = leaders.change.bind(leaders)
-      const received: unknown[] = []
-      t.mock.method(leaders, 'change', async (...given: Parameters<typeof change>) => {
-        received.push(await scene.receive(queue.name))
-        return change(...given)
-      })
-      const { changed } = await queue.changeAll({ action, state: 'unfinished' })
-      assert.deepEqual([changed, received, await queue.list({ state: 'all' })], [1, [[]], []])
-    })
-
-  test('after a purge, a tracked job that has lost its record gets a new one at once', async t => {
-    const queue = await newQueue('tracked')
-    const { check } = Reconciler.prototype
-    t.mock.method(Reconciler.prototype, 'check', async () => ({ ended: 0, unknown: 0 }))
-    await queue.send(['purged'])
-    await queue.changeAll({ action: 'purge', state: 'available' })
-    await queue.send(['lost'])
-    await shared.scene.cluster.nodes.running[0]!.jobs.queues.dropAll(queue.name)
-    await check.call(queue.tracked().onTopic!.reconciler)
-    assert.equal(queue.tracked().onTopic!.reconciler.repairs, 1)
-  })
-
-  for (const kind of Object.keys(KINDS) as Kind[]) {
-    test(`a purge of a key takes each of its jobs, whatever states they pass through: ${kind}`, async t => {
-      const { scene } = shared
-      const queue = await newQueue(kind)
-      await queue.send(named('gone', 700), 'gone')
-      await queue.send(named('kept', 3), 'kept')
-      await queue.fail(20)
-      const running = await scene.take(queue.name, 20)
-      const move = async () => {
-        await scene.advance(HOUR_MS / 2)
-        await queue.fail(running.slice(2))
-        await scene.accept(queue.name, running.slice(0, 2))
-        await queue.fail(30)
-      }
-      if (kind === 'plain') afterFirstRead(t, move)
-      const { changed } = await queue.changeAll(
-        OF_KEY,
-        async request => kind !== 'plain' && request === 1 && move(),
-      )
-      assert.equal(changed, 698, 'two have succeeded first')
+  test('a purge of a key takes each of its jobs, whatever states they pass through', async () => {
+    const { scene } = shared
+    const queue = await newQueue()
+    await queue.send(named('gone', 700), 'gone')
+    await queue.send(named('kept', 3), 'kept')
+    await queue.fail(20)
+    const running = await scene.take(queue.name, 20)
+    const move = async () => {
       await scene.advance(HOUR_MS / 2)
-      assert.deepEqual(await queue.list({ state: 'unfinished' }), named('kept', 3))
+      await queue.fail(running.slice(2))
+      await scene.accept(queue.name, running.slice(0, 2))
+      await queue.fail(30)
+    }
+    const { changed } = await queue.changeAll(OF_KEY, async request => request === 1 && move())
+    assert.equal(changed, 698, 'two have succeeded first')
+    await scene.advance(HOUR_MS / 2)
+    assert.deepEqual(await queue.list({ state: 'unfinished' }), named('kept', 3))
+  })
+
+  for (const state of ['unfinished', 'available'] as const)
+    test(`a purge of the ${state} jobs counts each that it drops once`, async () => {
+      const queue = await newQueue()
+      await queue.send(named('sent', 12))
+      await queue.fail(2)
+      await shared.scene.take(queue.name, 3)
+      await queue.write(named('written', 5))
+      await queue.add(['later'], { delayMs: HOUR_MS })
+      const change = { action: 'purge', state } as const
+      const counts =
+        state === 'available' ? { jobs: 12, scheduled: 0, dead: 0 } : { jobs: 17, scheduled: 1, dead: 0 }
+      await queue.untilPhases({ available: 12 })
+      assert.deepEqual((await queue.changeAll({ ...change, dryRun: true })).counts, counts)
+      assert.deepEqual((await queue.changeAll(change)).counts, counts)
+      assert.equal((await queue.changeAll(change)).changed, 0)
+      await queue.untilPhases({ available: 0, retrying: state === 'available' ? 2 : 0 })
     })
 
-    for (const state of ['unfinished', 'available'] as const)
-      test(`a purge of the ${state} jobs counts each that it drops once: ${kind}`, async () => {
-        const queue = await newQueue(kind)
-        await queue.send(named('sent', 12))
-        await queue.fail(2)
-        await shared.scene.take(queue.name, 3)
-        await queue.write(named('written', 5))
-        await shared.scene.schedule(queue.name, 'later', HOUR_MS)
-        const change = { action: 'purge', state } as const
-        const counts =
-          state === 'available' ? { jobs: 12, scheduled: 0, dead: 0 } : { jobs: 17, scheduled: 1, dead: 0 }
-        await queue.untilPhases({ available: 12 })
-        assert.deepEqual((await queue.changeAll({ ...change, dryRun: true })).counts, counts)
-        assert.deepEqual((await queue.changeAll(change)).counts, counts)
-        assert.equal((await queue.changeAll(change)).changed, 0)
-        await queue.untilPhases({ available: 0, retrying: state === 'available' ? 2 : 0 })
+  test('one request takes the jobs of all states, also the dead ones', async () => {
+    const queue = await newQueue()
+    await queue.send(['dead', 'retrying', 'available'], 'gone')
+    await shared.scene.kill(queue.name, 1)
+    await queue.fail(1)
+    await queue.send(['kept'], 'kept')
+    const change = { action: 'remove', state: 'all', filter: { key: 'gone' } } as const
+    for (const dryRun of [true, false])
+      assert.deepEqual((await queue.changeAll({ ...change, dryRun })).counts, {
+        jobs: 2,
+        scheduled: 0,
+        dead: 1,
+        completed: 0,
       })
-
-    test(`one request takes the jobs of all states, also the dead ones: ${kind}`, async () => {
-      const queue = await newQueue(kind)
-      await queue.send(['dead', 'retrying', 'available'], 'gone')
-      await shared.scene.kill(queue.name, 1)
-      await queue.fail(1)
-      await queue.send(['kept'], 'kept')
-      const change = { action: 'remove', state: 'all', filter: { key: 'gone' } } as const
-      for (const dryRun of [true, false])
-        assert.deepEqual((await queue.changeAll({ ...change, dryRun })).counts, {
-          jobs: 2,
-          scheduled: 0,
-          dead: 1,
-          completed: 0,
-        })
-      assert.deepEqual(await queue.list({ state: 'all' }), ['kept'])
-    })
-  }
-
-  for (const kind of ['direct', 'tracked'] as const)
-    test(`a record that gets its status while a purge looks at it is taken, and counted once: ${kind}`, async t => {
-      const queue = await newQueue(kind)
-      await queue.write(named('gone', 6), 'gone')
-      afterFirstRead(t, async () => {
-        await queue.fail(2)
-        await shared.scene.take(queue.name, 2)
-      })
-      assert.equal((await queue.changeAll(OF_KEY)).changed, 6)
-      assert.deepEqual(await queue.states(...named('gone', 6)), Array(6).fill(undefined))
-    })
-
-  test('a job that a worker begins just before the topic is dropped does not run again', async t => {
-    const queue = await newQueue('tracked')
-    await queue.write(['a', 'b'])
-    const { queues } = shared.scene.cluster.nodes.running[0]!.jobs
-    const dropAll = queues.dropAll.bind(queues)
-    t.mock.method(queues, 'dropAll', async (group: string) => {
-      await shared.scene.take(queue.name, 1)
-      return dropAll(group)
-    })
-    assert.equal((await queue.changeAll({ action: 'purge', state: 'unfinished' })).changed, 2)
-    assert.deepEqual(await queue.states('a', 'b'), [undefined, undefined])
+    assert.deepEqual(await queue.list({ state: 'all' }), ['kept'])
   })
 
   test('a purge takes the jobs of a sender whose clock is ahead', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await shared.scene.send(
       queue.name,
       named('a', 3).map(value => ({
@@ -233,7 +86,7 @@ describe('changes of many jobs', () => {
   })
 
   test('a request whose response was lost counts its jobs when it is repeated', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await queue.send(named('gone', 700), 'gone')
     const { next, left, changed } = await queue.ask(OF_KEY)
     assert.deepEqual([changed, left], [0, 700])
@@ -248,19 +101,8 @@ describe('changes of many jobs', () => {
     assert.equal(sum, 700)
   })
 
-  test('a request that fails halfway tells what it has done, and the next one fails', async t => {
-    const queue = await queueIn(shared.scene, 'halfway', 'tracked')
-    await queue.add(named('gone', 3), { key: 'gone', delayMs: HOUR_MS })
-    t.mock.method(TopicSource.prototype, 'walk', () =>
-      Promise.reject(new DmqError('INVALID_REQUEST', 'halfway')),
-    )
-    const { changed, next } = await queue.ask(OF_KEY)
-    assert.equal(changed, 3)
-    await assert.rejects(queue.ask({ ...OF_KEY, after: next! }), /halfway/)
-  })
-
   test('a removal of the available jobs of a key leaves those that become available by it', async () => {
-    const queue = await newQueue('direct', { maxRunningPerKey: 2 })
+    const queue = await newQueue({ maxRunningPerKey: 2 })
     await queue.send(named('a', 700), 'a')
     assert.equal((await queue.changeAll({ action: 'remove', state: 'available' })).changed, 2)
     assert.equal((await queue.changeAll({ action: 'remove', state: 'blocked' })).changed, 696)
@@ -268,7 +110,7 @@ describe('changes of many jobs', () => {
   })
 
   test('a bulk retry leaves a job that has failed again since it began', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await queue.send(named('a', 600))
     await queue.fail(600)
     const { changed } = await queue.changeAll({ action: 'retry', state: 'retrying' }, async request => {
@@ -280,7 +122,7 @@ describe('changes of many jobs', () => {
   })
 
   test('a purge frees the ids of its time, and not that of a job which was sent since it began', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     const unique = (id: string) => queue.change([{ add: { id, value: id, reserves: HOUR_MS } }])
     await queue.send(named('a', 600))
     await Promise.all(['old', 'again'].map(unique))
@@ -303,7 +145,7 @@ describe('changes of many jobs', () => {
 
   test('a purge of the unfinished jobs lets a dead one get its dead letter', async t => {
     const { scene } = shared
-    const queue = await newQueue('plain')
+    const queue = await newQueue()
     const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
     const allowed = Promise.withResolvers<void>()
     const send = letters.send.bind(letters)
@@ -313,18 +155,16 @@ describe('changes of many jobs', () => {
     await queue.send(['dead', 'dropped'])
     const [job] = await scene.take(queue.name, 1)
     await scene.acknowledge(queue.name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
-    const { count } = TopicSource.prototype
-    t.mock.method(TopicSource.prototype, 'count', function (this: TopicSource) {
-      return count.call(this).finally(allowed.resolve)
-    })
     assert.equal((await queue.changeAll({ action: 'purge', state: 'unfinished' })).changed, 1)
+    allowed.resolve()
     assert.deepEqual(await queue.list({ state: 'all' }), ['dead'])
+    assert.deepEqual(valuesOf(await scene.arrived(`dlq.${queue.name}`, 1)), ['dead'])
   })
 
   test('two redrives with filters that take turns each get all their jobs', async () => {
     const { scene } = shared
-    const queue = await newQueue('plain')
-    for (const key of ['a', 'b', 'a', 'b']) await queue.send(named(key, 600), key)
+    const queue = await newQueue()
+    for (const [i, key] of [...'abab'].entries()) await queue.send(named(`${i}`, 600), key)
     await scene.kill(queue.name, 2_400)
     const runs = ['a', 'b'].map(key => ({ key, next: undefined as object | null | undefined, reopened: 0 }))
     while (runs.some(({ next }) => next !== null))
@@ -343,8 +183,8 @@ describe('changes of many jobs', () => {
 
   test('queues that share a dead-letter queue count and purge only their own dead jobs', async () => {
     const { scene } = shared
-    const first = await newQueue('direct')
-    const second = await newQueue('plain')
+    const first = await newQueue()
+    const second = await newQueue()
     await scene.configure(second.name, { 'errors.deadletterqueue.topic.name': `dlq.${first.name}` })
     const dead = async () => [(await first.phases()).dead, (await second.phases()).dead]
     for (const [queue, count] of [
@@ -366,7 +206,7 @@ describe('changes of many jobs', () => {
 
   test('jobs whose ids are taken while they wait for their dead letters get one each', async t => {
     const { scene } = shared
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
     const [made, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const send = letters.send.bind(letters)
@@ -388,7 +228,7 @@ describe('changes of many jobs', () => {
 
   test('a preview names the parents and the children of the jobs that it would drop', async () => {
     const { scene } = shared
-    const [upper, lower] = [await newQueue('direct'), await newQueue('direct')]
+    const [upper, lower] = [await newQueue(), await newQueue()]
     await upper.add(['parent'], {
       descendants: named('child', 2).map(id => ({ queue: lower.name, id, value: id })),
     })
@@ -416,7 +256,7 @@ describe('changes of many jobs', () => {
   })
 
   test('a job that does not fit into its transaction is counted once among the relatives', async t => {
-    const [upper, lower] = [await newQueue('direct'), await newQueue('direct')]
+    const [upper, lower] = [await newQueue(), await newQueue()]
     await upper.add(['parent'], {
       descendants: named('child', 3).map(id => ({ queue: lower.name, id, value: id })),
     })
@@ -435,7 +275,7 @@ describe('changes of many jobs', () => {
   })
 
   test('a cursor that is not one is refused', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await assert.rejects(
       queue.ask({ ...OF_KEY, after: '1700000000.abc' }),
       /after is not the `next` of this change/,
@@ -446,7 +286,7 @@ describe('changes of many jobs', () => {
 test('a purge survives the loss of its leader, and counts each job once', async t => {
   await using cluster = await InnerCluster.start(3)
   const scene = new DeliveryScene(cluster)
-  const queue = await queueIn(scene, 'mails', 'direct')
+  const queue = await queueIn(scene, 'mails')
   await queue.send(named('gone', 900), 'gone')
   const topics = ['mails', 'mails.scheduled', 'dlq.mails']
   const leader = await scene.leaderOf('mails.scheduled')

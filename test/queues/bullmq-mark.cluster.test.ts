@@ -16,7 +16,7 @@ test("a queue stays BullMQ's or not, whatever its attempts are, also if it is ol
   const scene = new DeliveryScene(cluster)
   const options = { urls: cluster.storage.map(({ url }) => url), timeoutMs: PATIENTLY.withinMs }
   await using connection = connect(options)
-  const app = new Application(bullmq, dmqBackend({ ...options, newQueues: { direct: true } }))
+  const app = new Application(bullmq, dmqBackend(options))
   t.after(() => app.close())
   const dmq = async (...args: string[]) => {
     const { code, out, err } = await runDmq(cluster.url, '', [...args, '--timeout', '120s'])
@@ -30,8 +30,8 @@ test("a queue stays BullMQ's or not, whatever its attempts are, also if it is ol
   }
   const createAll = async (age: string) => {
     await app.queue(age, { prefix: 'shop' }).add('welcome', {})
-    await connection.createQueue(`${age}-few`, { direct: true })
-    await connection.createQueue(`${age}-many`, { direct: true, attempts: 100 })
+    await connection.createQueue(`${age}-few`)
+    await connection.createQueue(`${age}-many`, { attempts: 100 })
   }
 
   await createAll('old')
@@ -39,7 +39,7 @@ test("a queue stays BullMQ's or not, whatever its attempts are, also if it is ol
     await scene.configure(name, { 'dmq.share.bullmq': null as never })
   assert.equal(await shown('old-many'), 'old-many', 'without the mark it can only be guessed')
   await createAll('new')
-  await connection.createQueue('old-many', { direct: true, attempts: 100 })
+  await connection.createQueue('old-many', { attempts: 100 })
   for (const age of ['old', 'new']) {
     await dmq('queue', 'create', `shop--${age}`, '--attempts', '20')
     await dmq('queue', 'create', `${age}-few`, '--attempts', '100')
@@ -52,12 +52,12 @@ test("a queue stays BullMQ's or not, whatever its attempts are, also if it is ol
   await connection.createQueue('shop--new', { attempts: 100 })
   assert.equal(await shown('shop--new'), 'shop:new')
 
-  await connection.createQueue('switched', { attempts: 100 })
-  await dmq('queue', 'create', 'switched', '--direct')
-  assert.equal(await shown('switched'), false)
+  await connection.createQueue('repeated', { attempts: 100 })
+  await dmq('queue', 'create', 'repeated')
+  assert.equal(await shown('repeated'), false)
 
   // This is how an administrator creates a queue for BullMQ.
-  const told = await dmq('queue', 'create', 'by-hand', '--direct', '--attempts', '100')
+  const told = await dmq('queue', 'create', 'by-hand', '--attempts', '100')
   assert.equal(await shown('by-hand'), 'by-hand')
   await dmq(.../If it is none: dmq (.*)/.exec(told)![1]!.split(' '))
   assert.equal(await shown('by-hand'), false)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { InnerCluster } from '../harness/inner-cluster.ts'
+import { valuesOf } from './delivery-scene.ts'
 import { QueueScene } from './queue-scene.ts'
 
 describe('creating queues', () => {
@@ -17,15 +18,13 @@ describe('creating queues', () => {
     (await cluster.read('/configs')).body.own?.find((one: any) => one.name === name)?.config
 
   test('a new queue has its topics and configs, and every storage node serves it at once', async () => {
-    const created = await scene.createOnTopic({ name: 'mails', partitions: 3, attempts: 2 })
+    const created = await scene.create({ name: 'mails', partitions: 3, attempts: 2 })
     assert.deepEqual([created.topic, created.letterTopic], ['mails', 'dlq.mails'])
     for (const node of [0, 1, 2]) assert.deepEqual(await scene.receive('mails', {}, node), [])
 
-    assert.equal((await configOf('mails'))['dmq.retention.wait.for'], 'mails')
     assert.equal((await configOf('dlq.mails'))['errors.deadletterqueue.group.enable'], 'true')
     assert.equal((await configOf('mails.scheduled'))['dmq.schedule.target'], 'mails')
-    assert.deepEqual(await groupConfigOf('mails'), {
-      'dmq.share.direct': 'false',
+    assert.partialDeepStrictEqual(await groupConfigOf('mails'), {
       'errors.deadletterqueue.copy.record.enable': 'true',
       'errors.deadletterqueue.topic.name': 'dlq.mails',
       'share.auto.offset.reset': 'earliest',
@@ -38,7 +37,7 @@ describe('creating queues', () => {
 
   test('a job that the queue takes fits into its schedule and its dead letter, and a schedule is no queue', async () => {
     const limitsAfter = async (bytes: number) => {
-      await scene.createOnTopic({ name: 'large', topicConfig: { 'max.message.bytes': bytes } })
+      await scene.create({ name: 'large', topicConfig: { 'max.message.bytes': bytes } })
       const all = await Promise.all(['large', 'large.scheduled', 'dlq.large'].map(configOf))
       return all.map(config => Number(config['max.message.bytes']))
     }
@@ -52,39 +51,38 @@ describe('creating queues', () => {
   })
 
   test('a repeat adds what is missing, and keeps jobs and the settings that it does not give', async () => {
-    await scene.createOnTopic({ name: 'again', attempts: 7, backoff: 'fixed' })
+    await scene.create({ name: 'again', attempts: 7, backoff: 'fixed' })
     await scene.send('again', ['a', 'b'])
-    await scene.receive('again')
+    await scene.take('again', 1)
     await cluster.write('DELETE', '/topics/dlq.again')
 
-    const repeated = await scene.createOnTopic({ name: 'again', order: 'key', from: 'latest' })
+    const repeated = await scene.create({ name: 'again', order: 'key', from: 'latest' })
     assert.deepEqual([repeated.isNew, repeated.createdTopics], [false, ['dlq.again']])
-    const { settings, running, available } = await scene.describe('again')
+    const { settings, running, lag } = await scene.describe('again')
     assert.deepEqual([settings!.attempts, settings!.backoff, settings!.order], [7, 'fixed', 'key'])
-    assert.deepEqual([running, available], [1, 1])
+    assert.deepEqual([running, lag], [1, 2])
   })
 
   test('several requests at once make one queue', async () => {
-    await Promise.all([1, 2, 3].map(() => scene.createOnTopic({ name: 'raced' })))
+    await Promise.all([1, 2, 3].map(() => scene.create({ name: 'raced' })))
     assert.deepEqual((await scene.describe('raced')).topics, ['raced'])
   })
 
   test('queues on a topic that exists begin with its first record, or behind its last', async () => {
     await cluster.write('POST', '/topics', { topicName: 'orders', numPartitions: 1, replicationFactor: 2 })
     await scene.send('orders', ['old'])
-    await scene.createOnTopic({ name: 'billing', topic: 'orders', direct: false })
-    await scene.createOnTopic({ name: 'shipping', topic: 'orders', direct: false, from: 'latest' })
+    await scene.create({ name: 'billing', topic: 'orders' })
+    await scene.create({ name: 'shipping', topic: 'orders', from: 'latest' })
     await scene.send('orders', ['new'])
 
-    const valuesOf = async (queue: string) => (await scene.jobs(queue)).map(({ record }) => record!.value)
-    assert.deepEqual(await valuesOf('billing'), ['old', 'new'])
-    assert.deepEqual(await valuesOf('shipping'), ['new'])
-    assert.equal((await configOf('orders'))['dmq.retention.wait.for'], 'billing')
+    assert.deepEqual(valuesOf(await scene.take('billing', 2)), ['old', 'new'])
+    assert.deepEqual(valuesOf(await scene.take('shipping', 1)), ['new'])
+    assert.equal((await scene.describe('shipping')).lag, 1)
   })
 
   test('a repeat keeps a queue on its topic, and cannot give it another', async () => {
-    await scene.createOnTopic({ name: 'audit', topic: 'events' })
-    const repeated = await scene.createOnTopic({ name: 'audit', attempts: 9 })
+    await scene.create({ name: 'audit', topic: 'events' })
+    const repeated = await scene.create({ name: 'audit', attempts: 9 })
     assert.deepEqual([repeated.topic, repeated.createdTopics], ['events', []])
 
     const { body } = await cluster.write('POST', '/queues', { name: 'audit', topic: 'others' })

@@ -23,7 +23,7 @@ describe('jobs and their ids', () => {
 
   async function queueOf(name: string, settings: QueueSettings = {}) {
     const { scene } = shared
-    const queue = await connection.createQueue<any>(name, { direct: true, lockMs: HOUR_MS, ...settings })
+    const queue = await connection.createQueue<any>(name, { lockMs: HOUR_MS, ...settings })
     const inner = await directQueueIn(scene, name)
     const end = async (how: 'reject' | 'release', count: number): Promise<void> => {
       for (let left = count; left > 0; left -= 500) {
@@ -458,7 +458,7 @@ describe('jobs and their ids', () => {
 
   test('by default a job is tried for over an hour, and is dead after five stalls', async () => {
     const { scene } = shared
-    const { attempts, retryMs } = await scene.createOnTopic({ name: 'usual', direct: true })
+    const { attempts, retryMs } = await scene.create({ name: 'usual' })
     assert.ok(attempts === 20 && retryMs! / 1.1 > HOUR_MS, `${attempts} attempts in ${retryMs} ms`)
     const { queue } = await queueOf('usual')
     await queue.send(0, { id: 'poison' })
@@ -467,70 +467,8 @@ describe('jobs and their ids', () => {
       await scene.advance(HOUR_MS + 10_000)
     }
     await until('it is dead', async () => (await queue.job('poison'))!.phase === 'dead')
-    await scene.known(scene.createOnTopic({ name: 'usual', backoffMs: HOUR_MS / 2 }))
-    await scene.known(scene.createOnTopic({ name: 'usual', backoffMs: HOUR_MS }))
+    await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS / 2 }))
+    await scene.known(scene.create({ name: 'usual', backoffMs: HOUR_MS }))
     assert.equal((await scene.describe('usual')).settings!.backoffMaxMs, HOUR_MS)
-  })
-
-  describe('a queue that has counted on its dead letters', () => {
-    async function oldQueue(name: string, records: (string | object)[]) {
-      const { scene } = shared
-      await scene.known(scene.createOnTopic({ name, direct: false }))
-      await scene.send(name, records)
-      const jobs = await scene.take(name, records.length)
-      await scene.acknowledge(name, {
-        reject: receiptsOf(jobs).map(receipt => ({ receipt, reason: 'broken' })),
-      })
-      await scene.arrived(`dlq.${name}`, records.length)
-      await scene.drained(name)
-    }
-    const withId = (id: string, value: string) => ({
-      value,
-      key: 'k',
-      headers: [{ name: 'dmq-job-id', value: id }],
-    })
-
-    test('gets one dead job for each death that was not settled, and keeps them no longer than their letters', async () => {
-      const { scene } = shared
-      await oldQueue('old', ['"dropped"', '"plain"', withId('a', '"first"'), withId('a', '"second"')])
-      await scene.cluster.dmq('job', 'remove', 'old', '0:0')
-      const { key, value, headers } = (await scene.records('dlq.old'))[2]!
-      await scene.send('dlq.old', [{ key, value, headers }])
-      await scene.cluster.dmq('topic', 'alter', 'dlq.old', '--config', `retention.ms=${30 * DAY_MS}`)
-
-      const { queue, inner, run, bounce } = await queueOf('old')
-      const dead = await Array.fromAsync(queue.jobs({ state: 'dead' }))
-      assert.deepEqual(
-        dead.map(({ id, value, reason, attempts }) => [id, value, reason, attempts]).reverse(),
-        [
-          ['0-1', 'plain', 'broken', 1],
-          ['a', 'first', 'broken', 1],
-          ['a', 'second', 'broken', 1],
-        ],
-      )
-      assert.equal(new Set(dead.map(({ runId }) => runId)).size, 3)
-      assert.equal((await scene.describe('old')).settings!.deadMs, 30 * DAY_MS)
-      await queue.remove({ partition: 0, offset: 1 })
-      await bounce()
-      await inner.redrive()
-      assert.deepEqual((await run(2)).sort(), ['first', 'second'])
-    })
-
-    test('says that a full node lacks some, and a purge makes room for those without bringing any back', async t => {
-      const { scene } = shared
-      await oldQueue('crowded', numbers(300).map(String))
-      scene.leaveRoom(t, 'crowded.scheduled', 200)
-      t.mock.method(scene.cluster.nodes.running[0]!.jobs.schedules, 'freeCapacity', async () => {})
-      const { queue } = await queueOf('crowded')
-      await until('the node is full', async () =>
-        /no room/.test(await scene.cluster.dmq('explain', 'queue', 'crowded')),
-      )
-      const { dead, isComplete } = await queue.counts()
-      assert.ok(dead! > 0 && dead! < 300 && !isComplete, `${dead} are dead`)
-      const purged = await queue.purge({ state: 'dead' })
-      scene.leaveRoom(t, 'crowded.scheduled', 1_000)
-      await until('all are read', async () => (await queue.counts()).isComplete)
-      assert.equal(purged + (await queue.counts()).dead!, 300)
-    })
   })
 })

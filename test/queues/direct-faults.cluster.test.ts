@@ -1,4 +1,4 @@
-// Direct queues whose nodes do not reach each other.
+// Queues whose nodes do not reach each other.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -9,7 +9,7 @@ import { directQueueIn } from './direct-scene.ts'
 import { interceptCalls } from './leader-calls.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
-describe('a direct queue on a full disk', () => {
+describe('a queue on a full disk', () => {
   const shared = sharedScene(1)
 
   test('the room of its finished jobs is freed, although no record follows them', async t => {
@@ -33,7 +33,7 @@ describe('a direct queue on a full disk', () => {
   })
 })
 
-describe('a direct queue whose leader stops', () => {
+describe('a queue whose leader stops', () => {
   const shared = sharedScene(1)
 
   test('a worker whose locks are in doubt is not told that there are no jobs, and its repeat gets them from the next leader', async t => {

@@ -1,4 +1,4 @@
-// What a direct queue refuses or keeps, where its usual paths would not show the lack.
+// What a queue refuses or keeps, where its usual paths would not show the lack.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -22,7 +22,7 @@ test('to take jobs is the business of a worker', () => {
   assert.equal(kindOfChange('take', TAKE), 'work')
 })
 
-describe('the guards of a direct queue', () => {
+describe('the guards of a queue', () => {
   const shared = sharedScene(1)
   const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
     directQueueIn(shared.scene, name, settings)
@@ -95,18 +95,6 @@ describe('the guards of a direct queue', () => {
     ])
     assert.deepEqual(second.results, first.results)
     assert.equal((await queue.read({})).counts.waiting, 1)
-  })
-
-  test('a node that has not heard that the queue is direct begins no record', async () => {
-    const queue = await newQueue('lagging')
-    await queue.read({})
-    const tracked = queue.tracked()
-    const record = { key: null, value: 'v', headers: [], timestamp: 1 }
-    const claim = { partition: 0, offset: 0, stateEpoch: 0, lock: 1, deliveryCount: 1 }
-    const jobs = [{ id: 'a', run: null, isRedriven: false, record, ...claim }]
-
-    assert.deepEqual(await callAt(tracked, 'begin', { worker: 'w', jobs, wanted: 0 }), ['unknown'])
-    assert.deepEqual(await queue.states('a'), [undefined])
   })
 
   test('a new leader keeps a lock that has ended for five more seconds', async () => {

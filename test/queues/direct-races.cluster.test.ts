@@ -1,11 +1,9 @@
-// Calls of a direct queue that come late, at once, or in vain.
+// Calls of a queue that come late, at once, or in vain.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
-import { LETTERS_AT_ONCE } from '../../src/storage-node/delivery/shares/dead-letters.ts'
-import { LetterSource } from '../../src/storage-node/jobs/sources/letter-source.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
@@ -19,7 +17,7 @@ const taking = (worker: string, max: number, call: string) => ({
   ageMs: 0,
 })
 
-describe('races in a direct queue', () => {
+describe('races in a queue', () => {
   const shared = sharedScene(1)
 
   test('a call gives back what only it has got, and nothing that its repeat has got too', async () => {
@@ -89,42 +87,5 @@ describe('races in a direct queue', () => {
     leaving.abort()
     await Promise.all(waiting)
     assert.ok(writes < 50, `${writes} transactions`)
-  })
-
-  test('a purge of available jobs on a topic spares one that is added after it has begun', async t => {
-    const { scene } = shared
-    const queue = await directQueueIn(scene, 'spared', { direct: false, track: true })
-    const { peerClient } = scene.cluster.nodes.running[0]!.broker
-    const askLeaders = peerClient.askLeaders.bind(peerClient)
-    const asking = t.mock.method(peerClient, 'askLeaders', async (items: any, call: any) => {
-      const results = await askLeaders(items, call)
-      if (call.message.name !== 'jobs-drop') return results
-      asking.mock.restore()
-      await scene.advance(1_000)
-      await queue.add('new')
-      return results
-    })
-    await scene.write('POST', '/queues/spared/purge', { state: 'available' })
-    assert.deepEqual(await queue.states('new'), ['waiting'])
-  })
-
-  test('jobs are counted as dead once, however many batches of dead letters are written during the count', async t => {
-    const { scene } = shared
-    const queue = await directQueueIn(scene, 'perishing')
-    const node = scene.cluster.nodes.running[0]!.jobs
-    const send = t.mock.method(node.delivery.letters, 'send', async () => 'it is away')
-    for (const half of 'ab') {
-      await queue.add(...Array.from({ length: LETTERS_AT_ONCE - 1 }, (_, i) => `${half}${i}`))
-      const jobs = await scene.take('perishing', LETTERS_AT_ONCE - 1)
-      await scene.acknowledge('perishing', { reject: jobs.map(({ receipt }) => ({ receipt })) })
-    }
-    const { count } = LetterSource.prototype
-    t.mock.method(LetterSource.prototype, 'count', async function (this: LetterSource, dying: never) {
-      send.mock.restore()
-      await scene.advance(1_000)
-      await until('all are written', async () => queue.tracked().direct.letters.count === 0)
-      return count.call(this, dying)
-    })
-    assert.equal((await scene.describe('perishing')).phases!.dead, 2 * (LETTERS_AT_ONCE - 1))
   })
 })

@@ -5,13 +5,13 @@ import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 
-/** Creates a direct queue, and returns the requests about its statuses. */
+/** Creates a queue, and returns the requests about its statuses. */
 export async function directQueueIn(
   scene: DeliveryScene,
   name: string,
   settings: Partial<CreateQueueBody> = {},
 ) {
-  await scene.known(scene.create({ name, partitions: 1, direct: true, ...settings }))
+  await scene.known(scene.create({ name, partitions: 1, ...settings }))
   const post = (route: string, body: object) => scene.atStorage('POST', `/queues/${name}/${route}`, body)
   const read = (body: ReadBody): Promise<ReadAnswer> => post('tracked/read', body)
   const change = async (changes: Change[]): Promise<any> =>

@@ -1,17 +1,16 @@
-// Direct queues, as a worker over HTTP and an operator use them.
+// Queues, as a worker over HTTP and an operator use them.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { settingsIn } from '../../src/storage-node/delivery/job-store/job-record.ts'
-import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
-describe('a direct queue', () => {
+describe('a queue', () => {
   const shared = sharedScene(1)
   const newQueue = (name: string, settings: Partial<CreateQueueBody> = {}) =>
     directQueueIn(shared.scene, name, settings)
@@ -27,11 +26,8 @@ describe('a direct queue', () => {
     const jobs = await scene.take('ordered', 5)
     assert.deepEqual(valuesOf(jobs), ['0-1', '0-4', '1-2', '5-0', '5-3'])
     assert.deepEqual([jobs[0]!.partition, jobs[0]!.key, jobs[0]!.deliveryCount], [-1, 'k', 1])
-    const { running, lag, workers, settings } = await scene.describe('ordered')
-    assert.deepEqual(
-      [running, lag, workers, settings!.direct],
-      [5, 5, [{ name: 'w', protocol: 'http', running: 5 }], true],
-    )
+    const { running, lag, workers } = await scene.describe('ordered')
+    assert.deepEqual([running, lag, workers], [5, 5, [{ name: 'w', protocol: 'http', running: 5 }]])
     await scene.accept('ordered', jobs)
     assert.equal((await queue.read({})).counts.completed, 5)
     assert.deepEqual(await scene.records('ordered'), [])
@@ -60,21 +56,20 @@ describe('a direct queue', () => {
     assert.equal(queue.tracked().store.schedule.held.end, end)
   })
 
-  for (const direct of [true, false])
-    test(`a burst is dealt among the waiting workers${direct ? '' : ', also through the topic'}`, async () => {
-      const { scene } = shared
-      const name = `dealt-${direct}`
-      const queue = await newQueue(name, { direct })
-      const all = ['x', 'y', 'z'].map(worker =>
-        until(
-          'jobs',
-          async () => (await scene.receive(name, { worker, max: 10, waitMs: 20_000 })).length || undefined,
-        ),
-      )
-      await queue.untilWaiting(3)
-      await queue.add(...'abcdef')
-      assert.deepEqual(await Promise.all(all), [2, 2, 2])
-    })
+  test('a burst is dealt among the waiting workers', async () => {
+    const { scene } = shared
+    const name = 'dealt'
+    const queue = await newQueue(name)
+    const all = ['x', 'y', 'z'].map(worker =>
+      until(
+        'jobs',
+        async () => (await scene.receive(name, { worker, max: 10, waitMs: 20_000 })).length || undefined,
+      ),
+    )
+    await queue.untilWaiting(3)
+    await queue.add(...'abcdef')
+    assert.deepEqual(await Promise.all(all), [2, 2, 2])
+  })
 
   test('a repeat gets the same jobs, and a worker that leaves gives them back uncounted', async () => {
     const { scene } = shared
@@ -147,7 +142,7 @@ describe('a direct queue', () => {
     await scene.advance(2 * HOUR_MS)
     assert.deepEqual(await limitedBy(), [[], null])
 
-    await scene.known(scene.createOnTopic({ name: 'limited', maxRunning: 9, rate: '1/1h', burst: 3 }))
+    await scene.known(scene.create({ name: 'limited', maxRunning: 9, rate: '1/1h', burst: 3 }))
     await scene.known(scene.write('POST', '/queues/limited/resume'))
     assert.deepEqual(
       [(await scene.receive('limited', { max: 9 })).length, await limitedBy()],
@@ -279,7 +274,7 @@ describe('a direct queue', () => {
   test('a worker of several queues gets the jobs of the first that has any', async () => {
     const { scene } = shared
     const [first, last] = [await newQueue('first'), await newQueue('last')]
-    await scene.known(scene.createOnTopic({ name: 'middle', partitions: 1 }))
+    await newQueue('middle')
     const queues = [{ name: 'first' }, { name: 'middle' }, { name: 'last' }]
     const receive = async (body: object) =>
       (await scene.atStorage('POST', '/jobs/receive', { queues, worker: 'w', ...body })).queues.map(
@@ -304,22 +299,5 @@ describe('a direct queue', () => {
     const [{ error }] = await queue.change([{ add: { id: 'a', value: 'no schema' } }])
     assert.match(`${error.code} ${error.message}`, /^INVALID_RECORD the value names no schema/)
     assert.deepEqual(await queue.states('a'), [undefined])
-  })
-
-  test('is what a new queue is, is needed for fairness, and `ifNew` leaves an existing queue as it is', async () => {
-    const { scene } = shared
-    const create = (body: object) =>
-      ask('POST', `${scene.cluster.storage[0]!.url}/api/v1/storage/queues`, body)
-    assert.match(
-      (await create({ name: 'keyed', direct: false, fair: true })).body.error.message,
-      /fair needs a direct queue.*--direct/,
-    )
-    await scene.known(scene.createOnTopic({ name: 'old' }))
-    for (const name of ['old', 'new']) await scene.known(scene.createOnTopic({ name, direct: 'ifNew' }))
-    const created = await Promise.all(['old', 'new', 'usual'].map(name => create({ name })))
-    assert.deepEqual(
-      created.map(({ body }) => body.isDirect),
-      [false, true, true],
-    )
   })
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { batch, record } from '../harness/kafka/requests.ts'
 import { until } from '../harness/until.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -8,9 +9,9 @@ import { HOUR_MS } from './queue-scene.ts'
 describe('queues while nodes fail', () => {
   const shared = sharedScene(3)
 
-  test('locks, receipts, backoffs and holes outlive a rolling restart, and nothing else comes again', async () => {
+  test('locks, receipts, backoffs and successes outlive a rolling restart, and nothing else comes again', async () => {
     const { scene } = shared
-    await scene.createOnTopic({ name: 'long', partitions: 1, replicationFactor: 3 })
+    await scene.create({ name: 'long', partitions: 1, replicationFactor: 3 })
     await scene.produce('long', batch(8))
     const jobs = await scene.take('long', 7)
     const of = (...offsets: number[]) => receiptsOf(offsets.map(offset => jobs[offset]!))
@@ -21,13 +22,13 @@ describe('queues while nodes fail', () => {
     await scene.acknowledge('long', { accept: of(0, 2, 6), release })
 
     for (const id of [1, 2, 3]) {
-      await scene.bounce(id, ['long'])
+      await scene.bounce(id, ['long', 'long.scheduled'])
       await scene.advance(200_000)
       assert.deepEqual(await scene.acknowledge('long', { renew: of(4) }), [])
     }
-    const holes = await scene.take('long', 3, { worker: 'other' })
-    assert.deepEqual([valuesOf(holes), await scene.receive('long', { max: 9 })], [['v1', 'v5', 'v7'], []])
-    await scene.accept('long', [...holes, jobs[4]!])
+    const again = await scene.take('long', 3, { worker: 'other' })
+    assert.deepEqual([valuesOf(again), await scene.receive('long', { max: 9 })], [['v7', 'v1', 'v5'], []])
+    await scene.accept('long', [...again, jobs[4]!])
     await scene.advance(HOUR_MS / 2 - 600_000)
     const [late] = await scene.take('long', 1)
     assert.deepEqual([late!.value, late!.deliveryCount], ['v3', 2])
@@ -35,10 +36,10 @@ describe('queues while nodes fail', () => {
 
   test('a new leader ends locks and writes letters though no worker asks', async () => {
     const { scene } = shared
-    await scene.createOnTopic({ name: 'alone', partitions: 1, replicationFactor: 3, attempts: 1 })
+    await scene.create({ name: 'alone', partitions: 1, replicationFactor: 3, attempts: 1 })
     await scene.send('alone', ['forgotten'])
     await scene.take('alone', 1)
-    await scene.bounce(await scene.leaderOf('alone'), ['alone', 'dlq.alone'])
+    await scene.bounce(await scene.leaderOf('alone.scheduled'), ['alone', 'alone.scheduled', 'dlq.alone'])
     const letters = await until('the letter', async () => {
       await scene.advance(HOUR_MS)
       const all = await scene.records('dlq.alone')
@@ -52,7 +53,10 @@ describe('queues while nodes fail', () => {
     const { nodes } = scene.cluster
     const config = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' }
     await scene.known(scene.write('POST', '/topics', { topicName: 'lossy', assignments: [[2, 3]], config }))
-    await scene.createOnTopic({ name: 'lossy' })
+    // The queue's own log outlives the two nodes of the topic.
+    const log = { topicName: 'lossy.scheduled', assignments: [[1]], config: scheduleTopicConfig('lossy') }
+    await scene.known(scene.write('POST', '/topics', log))
+    await scene.create({ name: 'lossy' })
     await scene.send('lossy', ['kept'])
     await scene.cluster.kill(3)
     await until(
@@ -69,6 +73,6 @@ describe('queues while nodes fail', () => {
     await nodes.start(2)
     await scene.produce('lossy', batch([record('new'), record('newer')]))
     assert.deepEqual(valuesOf(await scene.take('lossy', 2)), ['new', 'newer'])
-    assert.deepEqual(await scene.acknowledge('lossy', { accept: [jobs[2]!.receipt] }), [jobs[2]!.receipt])
+    await scene.accept('lossy', jobs.slice(2))
   })
 })

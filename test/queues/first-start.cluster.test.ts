@@ -52,7 +52,7 @@ test('first start: replicas declare one queue and its limits at all brokers, and
   await atBroker(cluster, 0, 'POST', '/queues', { name: 'first' })
 
   const { entries } = await logGrowth(cluster, async () => {
-    const body = { name: 'mails', maxRunning: 5, rate: '10/s', track: true }
+    const body = { name: 'mails', maxRunning: 5, rate: '10/s' }
     const answers = await Promise.all(replicas.map(n => atBroker(cluster, n, 'POST', '/queues', body)))
     assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 200, 200, 200, 200, 201])
     assert.deepEqual(

@@ -16,7 +16,7 @@ const children = (queue: string, prefix: string, count: number, more = {}) =>
 async function start(t: TestContext) {
   const scene = new DeliveryScene(await InnerCluster.start(1))
   t.after(() => scene.cluster[Symbol.asyncDispose]())
-  const queue = await queueIn(scene, 'jobs', 'direct')
+  const queue = await queueIn(scene, 'jobs')
   const add = async (id: string, descendants: any[]) =>
     (await queue.change([{ add: { id, value: id, descendants } }]))[0]
   return { scene, queue, add }
@@ -65,7 +65,7 @@ test('a handler waits for room only while workers can free it, and not for ever'
 
 test('the links of a completed parent give way to new jobs, and no dead job does', async t => {
   const { scene, queue, add } = await start(t)
-  await (await queueIn(scene, 'idle', 'direct')).read({})
+  await (await queueIn(scene, 'idle')).read({})
   await queue.add(named('dead', 100))
   await scene.kill('jobs', 100)
   await add('done', children('jobs', 'row', 50, { keepCompleted: { count: 0 } }))
@@ -82,7 +82,7 @@ test('the links of a completed parent give way to new jobs, and no dead job does
 
 test('a flow that can never fit costs no completed job', async t => {
   const { scene, queue, add } = await start(t)
-  await (await queueIn(scene, 'idle', 'direct')).read({})
+  await (await queueIn(scene, 'idle')).read({})
   await queue.add(named('done', 100))
   await scene.accept('jobs', await scene.take('jobs', 100))
   await scene.advance(61_000)
@@ -95,7 +95,7 @@ test('a flow that can never fit costs no completed job', async t => {
 for (const how of ['add', 'attach'])
   test(`the completed jobs of another queue that is beyond its share give way to a flow: ${how}`, async t => {
     const { scene, queue } = await start(t)
-    const other = await queueIn(scene, 'other', 'direct')
+    const other = await queueIn(scene, 'other')
     await other.add(named('done', 400))
     await scene.accept('other', await scene.take('other', 400))
     await scene.advance(61_000)
@@ -135,7 +135,7 @@ test('a flow goes on at a node that is far beyond its limit, a thousand children
 
 test('sends that have filled the node do not keep out the records for which they wait', async t => {
   const { scene } = await start(t)
-  const queue = await queueIn(scene, 'ordered', 'direct', { order: 'key' })
+  const queue = await queueIn(scene, 'ordered', { order: 'key' })
   await queue.read({})
   const silent = t.mock.method(Subscription.prototype, 'look', async () => {})
   await queue.write(['before'], 'k')

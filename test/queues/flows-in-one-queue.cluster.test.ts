@@ -56,7 +56,7 @@ describe('the short way of links and reports', () => {
 
   test('under order by key, a child does not overtake the records of its key', async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'ordered', 'direct', { order: 'key' })
+    const queue = await queueIn(scene, 'ordered', { order: 'key' })
     await queue.write(['record'], 'k')
     await queue.change([flowIn('ordered', { key: 'k' })])
     assert.deepEqual(valuesOf(await scene.take('ordered', 1)), ['record'])

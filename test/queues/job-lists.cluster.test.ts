@@ -2,21 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { DmqError } from '../../src/shared/base/errors.ts'
-import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import type { ChangedJobs } from '../../src/shared/protocol/rest/bulk-schemas.ts'
 import { changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import type { FoundJob, JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import { countAllReasons, redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { Change, ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
-import { PeerClient } from '../../src/storage-node/broker/peer-client.ts'
 import { ScheduleLeader } from '../../src/storage-node/delivery/schedule/schedule-leader.ts'
-import { DeadLetters } from '../../src/storage-node/delivery/shares/dead-letters.ts'
-import { RecordReader } from '../../src/storage-node/delivery/shares/record-reader.ts'
-import { LetterStatuses } from '../../src/storage-node/jobs/dead/letter-statuses.ts'
-import { StatusSource } from '../../src/storage-node/jobs/sources/status-source.ts'
-import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
+import { sampleOf, scrape } from '../harness/exposition-format.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
@@ -29,7 +22,7 @@ describe('the list of all jobs', () => {
 
   async function newQueue(name: string, more: Partial<CreateQueueBody> = {}) {
     const { scene } = shared
-    await scene.known(scene.createOnTopic({ name, partitions: 1, ...more }))
+    await scene.known(scene.create({ name, partitions: 1, ...more }))
     const get = (route: string, query: object) =>
       scene.write('GET', `/queues/${name}/${route}?${new URLSearchParams(JSON.parse(JSON.stringify(query)))}`)
     const post = (route: string, body: object) => scene.write('POST', `/queues/${name}/${route}`, body)
@@ -47,11 +40,11 @@ describe('the list of all jobs', () => {
       change,
       add: (...jobs: Partial<ChangeOf<'add'>>[]) =>
         change(jobs.map(job => ({ add: { value: job.id!, ...job } }))),
-      send: (...jobs: [id: string, value?: string][]) =>
-        scene.send(
-          name,
-          jobs.map(([id, value = id]) => ({ value, headers: [{ name: 'dmq-job-id', value: id }] })),
-        ),
+      /** Writes events, and resolves when they are jobs. */
+      async publish(...values: string[]): Promise<void> {
+        await scene.send(name, values)
+        await until('all are jobs', async () => (await scene.describe(name)).unread === 0)
+      },
       /** Follows `next` to the end. */
       async list(query: object): Promise<FoundJob[]> {
         const jobs: FoundJob[] = []
@@ -78,21 +71,19 @@ describe('the list of all jobs', () => {
   /** As a job of BullMQ, it has failed without a dead letter. */
   const failed = (id: string, failure: string) => ({ id, past: { attempts: 1, starts: 1, failure } })
 
-  test('scheduled jobs of both kinds come in the order of their times, with any size of page', async () => {
+  test('scheduled jobs come in the order of their times, with any size of page', async () => {
     const { add, list } = await newQueue('times')
-    for (const i of [1, 2, 5]) await shared.scene.schedule('times', `j${i}`, i * HOUR_MS)
-    await add(...[3, 4, 6].map(i => ({ id: `j${i}`, delayMs: i * HOUR_MS })))
+    await add(...[1, 2, 5, 3, 4, 6].map(i => ({ id: `j${i}`, delayMs: i * HOUR_MS })))
     for (const limit of [1, 2, 4, 100])
       assert.deepEqual(idsOf(await list({ state: 'scheduled', limit })), ['j1', 'j2', 'j3', 'j4', 'j5', 'j6'])
   })
 
   test('available jobs are listed once each, those with a priority last and by it', async () => {
-    const { add, send, list, phases } = await newQueue('priorities', { partitions: 3 })
-    await send(['p1'], ['p2'], ['p3'])
+    const { add, list } = await newQueue('priorities')
+    await add({ id: 'p1' }, { id: 'p2' }, { id: 'p3' })
     const ranked = Array.from({ length: 30 }, (_, i) => ({ id: `t${i}`, priority: 30 - i }))
     await add(...ranked)
     const expected = ['p1', 'p2', 'p3', ...ranked.map(({ id }) => id)].sort()
-    await until('the priorities are at rest', async () => (await phases()).available === 33)
     for (const limit of [1, 7, 100]) {
       const ids = idsOf(await list({ state: 'available', limit }))
       assert.deepEqual(ids.toSorted(), expected)
@@ -100,39 +91,33 @@ describe('the list of all jobs', () => {
     }
   })
 
-  test('a search reads all of a value, in every source, and shows its beginning', async () => {
-    const { add, send, list } = await newQueue('long')
+  test('a search reads all of a value, in every state, and shows its beginning', async () => {
+    const { add, publish, list } = await newQueue('long')
     const value = `${'x'.repeat(5_000)} needle`
-    await send(['letter', value])
+    await add({ id: 'letter', value })
     await shared.scene.kill('long', 1)
-    await send(['plain', value], ['other'])
-    const headers = [{ name: 'dmq-delay-ms', value: `${HOUR_MS}` }]
-    await shared.scene.send('long.scheduled', [{ key: 'delayed', value, headers }])
-    await add(
-      { id: 'tracked', value, delayMs: 2 * HOUR_MS },
-      { ...failed('status', 'no'), value },
-      { id: 'not' },
-    )
+    await publish(value, 'other')
+    await add({ id: 'delayed', value, delayMs: HOUR_MS }, { ...failed('status', 'no'), value }, { id: 'not' })
     const found = await list({ search: 'needle' })
     assert.deepEqual(
       found.map(({ id, phase }) => `${id} ${phase}`),
-      ['plain available', 'delayed scheduled', 'tracked scheduled', 'status dead', 'letter dead'],
+      ['0-0 available', 'delayed scheduled', 'status dead', 'letter dead'],
     )
     assert.ok(found.every(({ record }) => record!.isCut && record!.value === value.slice(0, 1_024)))
   })
 
-  test('a tracked job in a backoff is counted, listed and purged with the plain ones', async () => {
-    const { add, send, list, phases, post } = await newQueue('backoff', {
+  test('jobs in a backoff are counted, listed and purged apart from the scheduled ones', async () => {
+    const { add, publish, list, phases, post } = await newQueue('backoff', {
       backoff: 'fixed',
       backoffMs: HOUR_MS,
     })
-    await send(['plain'])
-    await add({ id: 'tracked' }, { id: 'later', delayMs: HOUR_MS })
+    await publish('event')
+    await add({ id: 'sent' }, { id: 'later', delayMs: HOUR_MS })
     const jobs = await shared.scene.take('backoff', 2)
     await shared.scene.acknowledge('backoff', { release: jobs.map(({ receipt }) => ({ receipt })) })
     const { waiting, lag, schedule } = await shared.scene.describe('backoff')
     assert.deepEqual([waiting, lag, schedule!.count], [2, 2, 1])
-    assert.deepEqual(idsOf(await list({ state: 'retrying' })).sort(), ['plain', 'tracked'])
+    assert.deepEqual(idsOf(await list({ state: 'retrying' })).sort(), ['0-0', 'sent'])
     assert.deepEqual(idsOf(await list({ state: 'delayed' }))[0], 'later')
     assert.deepEqual(await post('purge', { state: 'retrying' }), { jobs: 2, scheduled: 0, dead: 0 })
     const { retrying, scheduled } = await phases()
@@ -140,8 +125,8 @@ describe('the list of all jobs', () => {
   })
 
   test('failed jobs without dead letters are counted by reason and redriven, over several requests', async () => {
-    const { add, send, get, post, phases } = await newQueue('dead')
-    await send(['letter'])
+    const { add, get, post, phases } = await newQueue('dead')
+    await add({ id: 'letter' })
     await shared.scene.kill('dead', 1, 'timeout')
     await add(
       ...Array.from({ length: 1_200 }, (_, i) => failed(`f${i}`, i % 3 === 0 ? 'refused' : 'timeout')),
@@ -160,7 +145,7 @@ describe('the list of all jobs', () => {
     assert.equal((await phases()).dead, 0)
   })
 
-  test('a queue without a dead-letter queue has its failed tracked jobs as dead ones', async () => {
+  test('a queue without a dead-letter queue keeps its dead jobs', async () => {
     const { add, list, post, phases } = await newQueue('bare')
     await shared.scene.configure('bare', { 'errors.deadletterqueue.topic.name': '' })
     await add({ id: 'a' }, { id: 'b' })
@@ -187,7 +172,7 @@ describe('the list of all jobs', () => {
 
   test('all matches of a search run now, and running and completed jobs can be purged', async () => {
     const { add, list, post, phases } = await newQueue('many')
-    for (const id of ['mail-1', 'sms-1']) await shared.scene.schedule('many', id, HOUR_MS)
+    await add(...['mail-1', 'sms-1'].map(id => ({ id, delayMs: HOUR_MS })))
     await add(...['mail-2', 'mail-3', 'sms-2'].map(id => ({ id, delayMs: 2 * HOUR_MS })))
     const body = { action: 'retry', state: 'delayed', filter: { search: 'mail' } }
     assert.equal((await post('change-jobs', body)).changed, 3)
@@ -221,54 +206,11 @@ describe('the list of all jobs', () => {
     assert.deepEqual(await list({}), [])
   })
 
-  test('the running jobs of a share group with several topics can be purged', async () => {
-    const { send, list, post } = await newQueue('two')
-    await shared.scene.known(
-      shared.scene.write('POST', '/topics', {
-        topicName: 'two-more',
-        numPartitions: 1,
-        replicationFactor: 1,
-      }),
-    )
-    await send(['a'])
-    const { receipt } = (await shared.scene.take('two', 1))[0]!
-    await shared.scene.send('two-more', ['b'])
-    const { running, image } = shared.scene.cluster.nodes
-    await running[0]!.jobs.queues.open('two', { version: image.version, topic: 'two-more' })
-    assert.deepEqual(
-      (await list({})).map(({ topic }) => topic),
-      ['two', 'two-more'],
-    )
-    assert.equal((await post('purge', { state: 'running' })).jobs, 1)
-    assert.deepEqual(await shared.scene.acknowledge('two', { renew: [receipt] }), [receipt])
-  })
-
-  test('while a leader is silent, a list says that it lacks jobs, and a change of many is refused', async t => {
-    const { send, get } = await newQueue('silent')
-    await send(['a'])
-    const { ask: askPeer } = PeerClient.prototype
-    t.mock.method(
-      PeerClient.prototype,
-      'ask',
-      async function (this: PeerClient, ...given: Parameters<typeof askPeer>) {
-        const isToLeader = [messages.inspectLogs.name, messages.peekRecords.name].includes(given[1].name)
-        return isToLeader ? null : askPeer.apply(this, given)
-      },
-    )
-    assert.deepEqual(await get('search', { state: 'available' }), { jobs: [], next: null, isComplete: false })
-    const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/silent/change-jobs`
-    const { body } = await ask('POST', url, { action: 'remove', state: 'available' })
-    assert.equal(body.error?.code, 'LEADER_NOT_AVAILABLE')
-  })
-
-  test('a search holds only some megabytes of large jobs at a time', async t => {
-    const { send, list } = await newQueue('large')
+  test('a search finds all of more large jobs than one page reads', async () => {
+    const { add, list } = await newQueue('large')
     const ids = Array.from({ length: 40 }, (_, i) => `j${i}`)
-    for (const id of ids) await send([id, `${'x'.repeat(512 * 1024)} needle`])
-    const pages = t.mock.method(TopicSource.prototype, 'list')
+    for (const id of ids) await add({ id, value: `${'x'.repeat(512 * 1024)} needle` })
     assert.deepEqual(idsOf(await list({ state: 'available', search: 'needle' })), ids)
-    const sizes = await Promise.all(pages.mock.calls.map(async ({ result }) => (await result!).jobs.length))
-    assert.deepEqual(sizes, [32, 8])
   })
 
   test('a removal of many leaves the jobs that were sent after its first request', async () => {
@@ -282,7 +224,7 @@ describe('the list of all jobs', () => {
     assert.deepEqual(idsOf(await list({})), ['new'])
   })
 
-  test('a tracked job with a dead letter is listed once, beside one that has none', async () => {
+  test('a job with a dead letter is listed once, beside one that has none', async () => {
     const { add, list } = await newQueue('both')
     await add({ id: 'letter' })
     await shared.scene.kill('both', 1)
@@ -290,18 +232,9 @@ describe('the list of all jobs', () => {
     assert.deepEqual(idsOf(await list({ state: 'dead', limit: 1 })).sort(), ['letter', 'status'])
   })
 
-  test('a tracked job that two sources have is on a page once', async t => {
-    const { add, list } = await newQueue('twice')
-    await add({ id: 'a', delayMs: HOUR_MS })
-    const lists = t.mock.method(StatusSource.prototype, 'list')
-    await list({ state: 'scheduled' })
-    t.mock.method(TopicSource.prototype, 'list', () => lists.mock.calls[0]!.result!)
-    assert.deepEqual(idsOf(await list({ state: 'scheduled' })), ['a'])
-  })
-
   test('the jobs of a copy are listed, and not changed', async () => {
-    const { send, list } = await newQueue('copy')
-    await send(['a'])
+    const { add, list } = await newQueue('copy')
+    await add({ id: 'a' })
     const config = { 'dmq.copy.of': 'elsewhere' }
     await shared.scene.known(shared.scene.write('PATCH', '/topics/copy', { config }))
     const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/copy/change-jobs`
@@ -310,7 +243,7 @@ describe('the list of all jobs', () => {
     assert.deepEqual(idsOf(await list({})), ['a'])
   })
 
-  test('a tracked job that waits for its key is blocked, in its lookup as in the list', async () => {
+  test('a job that waits for its key is blocked, in its lookup as in the list', async () => {
     const { add, get, list } = await newQueue('keys', { order: 'key' })
     await add({ id: 'first', key: 'k' }, { id: 'second', key: 'k' })
     await shared.scene.take('keys', 1)
@@ -323,9 +256,9 @@ describe('the list of all jobs', () => {
   })
 
   test('dmq explain names a queue of BullMQ as its application does, and a job by its name and id', async () => {
-    const { add } = await newQueue('_x7bvideo_x7d', { track: true })
+    const { add } = await newQueue('_x7bvideo_x7d')
     await add({ id: '7', name: 'encode' }, failed('8', 'no codec'))
-    const told = await until('the job is in the topic', async () => {
+    const told = await until('both are findings', async () => {
       const { findings } = await shared.scene.write('GET', '/explain/group/_x7bvideo_x7d')
       return findings.length === 2 && findings
     })
@@ -334,34 +267,14 @@ describe('the list of all jobs', () => {
     assert.match(told[1].what, /^the oldest unfinished job is "encode" with the id "7": it is available/)
   })
 
-  test('dmq explain counts the attempts of a tracked job through its records', async () => {
+  test('dmq explain counts the attempts of a job', async () => {
     const { add } = await newQueue('again', { backoff: 'off' })
     await add({ id: 'a' })
     const [first] = await shared.scene.take('again', 1)
     await shared.scene.acknowledge('again', { release: [{ receipt: first!.receipt, reason: 'busy' }] })
     await shared.scene.take('again', 1)
     const { findings } = await shared.scene.write('GET', '/explain/group/again')
-    assert.match(findings.at(-1).what, /w runs it, as attempt 2 of 5, .* Its last failure: busy$/)
-  })
-
-  test('a job is counted and listed as dead once, while it has its dead letter and is still in the topic', async t => {
-    const { add, send, list } = await newQueue('dying')
-    await send(['plain'])
-    await add({ id: 'tracked' })
-    const { write } = DeadLetters.prototype
-    // The writer stands still between the write of the letters and the end of their jobs.
-    const writes = t.mock.method(DeadLetters.prototype, 'write', async () => {})
-    const jobs = await shared.scene.take('dying', 2)
-    await shared.scene.acknowledge('dying', { reject: jobs.map(({ receipt }) => ({ receipt })) })
-    const { this: writer, arguments: given } = writes.mock.calls.at(-1)!
-    const [share] = given as unknown as Parameters<typeof write>
-    t.mock.method(share.partition, 'archive', () => assert.fail('it stands still'))
-    await assert.rejects(write.call(writer as DeadLetters, share), /it stands still/)
-
-    const { dead, dying, phases } = await shared.scene.describe('dying')
-    assert.deepEqual([dead, dying, phases!.dead], [2, 2, 2])
-    const listed = (await list({ state: 'dead' })).map(({ id, state }) => `${id} ${state}`)
-    assert.deepEqual(listed.sort(), ['plain dead', 'tracked dead'])
+    assert.match(findings.at(-1).what, /w runs it, as attempt 2 of 20, .* Its last failure: busy$/)
   })
 
   test('a first page that is asked for again reads no job from the log', async t => {
@@ -375,29 +288,6 @@ describe('the list of all jobs', () => {
       reads.mock.calls.filter(call => (call.this as ScheduleLeader).targetName === 'polled').length,
       0,
     )
-  })
-
-  test('a dead job that is removed while a redrive holds its dead letter is found no more', async t => {
-    const { add, list, post } = await newQueue('held')
-    await add({ id: 'a' })
-    await shared.scene.kill('held', 1)
-    const { judge } = LetterStatuses.prototype
-    const [isHeld, goesOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    t.mock.method(LetterStatuses.prototype, 'judge', async function (this: LetterStatuses, all: never) {
-      isHeld.resolve()
-      await goesOn.promise
-      return judge.call(this, all)
-    })
-    const redriven = post('redrive', {})
-    await isHeld.promise
-    try {
-      await post('remove', { id: 'a' })
-      assert.deepEqual(await list({}), [])
-      assert.equal((await post('retry', { id: 'a' })).isChanged, false)
-    } finally {
-      goesOn.resolve()
-    }
-    assert.equal((await redriven).reopened, 0)
   })
 
   test('a failed job whose dead letter is deleted is still counted, listed and redriven', async () => {
@@ -423,7 +313,7 @@ describe('the list of all jobs', () => {
     assert.deepEqual(await seen(), [0, 0, []])
   })
 
-  test('a change of its status that retries or removes a failed job drops its dead letter', async () => {
+  test('a change of its status that retries or removes a failed job takes it from the dead ones', async () => {
     const { add, change, list, phases } = await newQueue('changed')
     const ids = ['a', 'b', 'c', 'd', 'e']
     for (const id of ids) {
@@ -443,30 +333,17 @@ describe('the list of all jobs', () => {
     }
   })
 
-  test('a list has all jobs and their records, however many reads its leader needs for them', async t => {
-    const { send } = await newQueue('reads')
+  test('a list has a thousand jobs with their records, and says that there are more', async () => {
+    const { add } = await newQueue('reads')
     const ids = Array.from({ length: 1_001 }, (_, i) => `j${i}`)
-    await send(...ids.map((id): [string] => [id]))
+    await add(...ids.map(id => ({ id })))
     await shared.scene.take('reads', 600)
-    // As if each record had a large batch of its own. A read finds its piece by the same method.
-    const { known, read } = RecordReader.prototype
-    let reads = 0
-    t.mock.method(RecordReader.prototype, 'known', function (this: RecordReader, offset: number) {
-      return reads === 0 ? undefined : known.call(this, offset)
-    })
-    t.mock.method(
-      RecordReader.prototype,
-      'read',
-      function (this: RecordReader, ...given: Parameters<typeof read>) {
-        reads += 1
-        return read.apply(this, given).finally(() => (reads -= 1))
-      },
-    )
     const { jobs, hasMore } = await shared.scene.write('GET', '/queues/reads/jobs?limit=1000')
-    assert.deepEqual([idsOf(jobs), hasMore], [ids.slice(0, 1_000), true])
+    assert.deepEqual([idsOf(jobs).toSorted(), hasMore], [ids.slice(0, 1_000).sort(), true])
+    assert.ok(jobs.every(({ id, record }: FoundJob) => record!.value === id))
   })
 
-  test('the failed attempts of tracked jobs are counted as failures, and not as successes', async () => {
+  test('the failed attempts are counted as failures, and not as successes', async () => {
     const { add, change } = await newQueue('outcomes', { backoff: 'fixed', backoffMs: HOUR_MS })
     await add({ id: 'succeeds' }, { id: 'fails' }, { id: 'dies' }, { id: 'postponed' })
     const [succeeds, fails] = await shared.scene.take('outcomes', 4)
@@ -483,9 +360,11 @@ describe('the list of all jobs', () => {
       return view.running === 0 && view
     })
     assert.deepEqual([view.finished, view.failed], [1, 2])
-    const { accepted, released, rejected, died } =
-      shared.scene.cluster.nodes.running[0]!.jobs.delivery.counters.get('outcomes')!
-    assert.deepEqual([accepted, released, rejected, died], [1, 1, 1, 1])
+    const families = await scrape(shared.scene.cluster.storage[0]!)
+    const outcomes = ['accepted', 'released', 'rejected', 'died'].map(outcome =>
+      sampleOf(families, 'dmq_queue_outcomes_total', { queue: 'outcomes', outcome }),
+    )
+    assert.deepEqual(outcomes, [1, 1, 1, 1])
   })
 
   test('a cursor that is not from a list is refused', async () => {
@@ -498,51 +377,5 @@ describe('the list of all jobs', () => {
       const { status, body } = await ask('GET', url)
       assert.deepEqual([status, body.error.code], [400, 'INVALID_REQUEST'])
     }
-  })
-
-  test('a job that is removed while a redrive holds its dead letter stays removed', async t => {
-    const { add, list, post } = await newQueue('held')
-    await add({ id: 'a' })
-    await shared.scene.kill('held', 1)
-    const { judge } = LetterStatuses.prototype
-    t.mock.method(LetterStatuses.prototype, 'judge', async function (this: LetterStatuses, all: never) {
-      assert.equal((await post('remove', { id: 'a' })).isChanged, true)
-      return judge.call(this, all)
-    })
-    assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 0)
-    assert.deepEqual(await list({}), [])
-  })
-
-  test('a job that is removed after half of a redrive is not brought back by the next one', async t => {
-    const { add, list, post } = await newQueue('half')
-    await add({ id: 'a' })
-    await shared.scene.kill('half', 1)
-    const { change } = LetterStatuses.prototype
-    t.mock.method(LetterStatuses.prototype, 'change').mock.mockImplementationOnce(async function (
-      this: LetterStatuses,
-      ...given
-    ) {
-      await change.apply(this, given)
-      throw new DmqError('INVALID_REQUEST', 'it ends here')
-    })
-    await assert.rejects(post('redrive', {}), /it ends here/)
-    assert.equal((await post('remove', { id: 'a' })).job.phase, 'available')
-    assert.equal((await redriveAll(next => post('redrive', next ? { next } : {}))).reopened, 0)
-    assert.deepEqual(await list({}), [])
-  })
-
-  test('a job that fails while it is being removed loses its dead letter before its status', async t => {
-    const { add, list, post } = await newQueue('failing')
-    await add({ id: 'a' })
-    const [job] = await shared.scene.take('failing', 1)
-    const { act } = StatusSource.prototype
-    const acts = t.mock.method(StatusSource.prototype, 'act')
-    acts.mock.mockImplementationOnce(async function (this: StatusSource, ...given) {
-      await shared.scene.acknowledge('failing', { reject: [{ receipt: job!.receipt }] })
-      await shared.scene.untilDead('failing', 1)
-      return act.apply(this, given)
-    })
-    assert.equal((await post('remove', { id: 'a' })).job.phase, 'dead')
-    assert.deepEqual(await list({}), [])
   })
 })

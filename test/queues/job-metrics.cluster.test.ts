@@ -9,7 +9,7 @@ import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
-describe('metrics of jobs, whatever their kind', () => {
+describe('metrics of jobs', () => {
   let cluster: InnerCluster
   let scene: QueueScene
   before(async () => {
@@ -39,17 +39,16 @@ describe('metrics of jobs, whatever their kind', () => {
     }
   }
 
-  for (const track of [false, true])
-    test(`a record waits from its timestamp, and is counted once, in a queue with track: ${track}`, async () => {
-      const name = `records-${track}`
-      await scene.createOnTopic({ name, track })
-      await scene.send(name, ['new', { value: 'old', timestamp: Date.now() - 2 * HOUR_MS }])
-      await finish(name, 2)
-      assert.deepEqual(await timesOf(name), { waits: 2, longWaits: 1, runs: 2 })
-    })
+  test('an event waits from its timestamp, and is counted once', async () => {
+    const name = 'events'
+    await scene.create({ name })
+    await scene.send(name, ['new', { value: 'old', timestamp: Date.now() - 2 * HOUR_MS }])
+    await finish(name, 2)
+    assert.deepEqual(await timesOf(name), { waits: 2, longWaits: 1, runs: 2 })
+  })
 
-  test('a tracked job waits from its send though its record is new, and a retry waits from its backoff', async () => {
-    await scene.createOnTopic({ name: 'urgent', backoff: 'off' })
+  test('a job waits from its send, and a retry waits from its backoff', async () => {
+    await scene.create({ name: 'urgent', backoff: 'off' })
     const addedAt = Date.now() - 2 * HOUR_MS
     await scene.atStorage('POST', '/queues/urgent/tracked/change', {
       changes: [{ add: { value: '1', priority: 5, addedAt } }, { add: { value: '2', addedAt } }],

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { Written } from '../../src/storage-node/delivery/job-store/transaction.ts'
 import { Invariants } from '../../src/storage-node/delivery/leader/invariants.ts'
-import { until } from '../harness/until.ts'
-import { sharedScene, valuesOf } from './delivery-scene.ts'
+import { sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 describe('the store of jobs', () => {
@@ -76,23 +75,6 @@ describe('the store of jobs', () => {
       ids.flatMap(id => [id, `key ${id}`]),
     )
     assert.ok(new Set(parts.map(({ buffer }) => buffer)).size <= 2)
-  })
-
-  test('a direct queue builds what carries jobs through its topic only while jobs are there', async () => {
-    const { scene } = shared
-    const queue = await directQueueIn(scene, 'switched', { direct: false })
-    await queue.add('a')
-    await until('it is in the topic', async () => queue.tracked().store.table.count('waiting') === 1)
-    await scene.configure('switched', { 'dmq.share.direct': 'true' })
-    const hasItAfterRestart = async () => {
-      await scene.bounce(1, ['switched', 'switched.scheduled'])
-      await queue.read({})
-      return queue.tracked().onTopic !== null
-    }
-    assert.equal(await hasItAfterRestart(), true)
-    const jobs = await scene.take('switched', 1)
-    await scene.accept('switched', jobs)
-    assert.deepEqual([valuesOf(jobs), await hasItAfterRestart()], [['a'], false])
   })
 
   test('the invariants notice a lock, a lane, a row and a link that differ from the table', async t => {

@@ -12,7 +12,7 @@ describe('the names of keys', () => {
 
   for (const [name, asked] of Object.entries({ list: {}, search: { search: 'CM' } }))
     test(`a ${name} names the keys whose jobs begin while it reads`, async t => {
-      const queue = await queueIn(shared.scene, name, 'direct', { fair: true })
+      const queue = await queueIn(shared.scene, name, { fair: true })
       for (const key of ['acme-1', 'acme-2']) await queue.send([key], key)
       const { store } = queue.tracked()
       const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
@@ -31,7 +31,7 @@ describe('the names of keys', () => {
     })
 
   test('a list has the counts of one moment, also if workers take the jobs while it reads', async t => {
-    const queue = await queueIn(shared.scene, 'moment', 'direct', { fair: true })
+    const queue = await queueIn(shared.scene, 'moment', { fair: true })
     for (const key of ['a', 'b']) await queue.send([key], key)
     const { store } = queue.tracked()
     const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
@@ -47,7 +47,7 @@ describe('the names of keys', () => {
   })
 
   test('the names of keys that are gone make room for a search', async () => {
-    const queue = await queueIn(shared.scene, 'many', 'direct')
+    const queue = await queueIn(shared.scene, 'many')
     await queue.send(['a1'], 'acme')
     const { store } = queue.tracked()
     const names = store.keys.searchedNames()

@@ -136,9 +136,9 @@ describe('the room of a key for the children of other queues', () => {
     assert.match((await limited.upper.change([limited.flowOf('a')]))[0].error.message, /^the flow has 2 jobs/)
     await limited.limitKey(2)
     assert.deepEqual(await limited.send('ab'), ['a', FULL])
-    const plain = await newQueues('plain', {})
-    await plain.limitKey(4)
-    assert.deepEqual(await plain.send('abc'), ['a', 'b', FULL])
+    const unlimited = await newQueues('unlimited', {})
+    await unlimited.limitKey(4)
+    assert.deepEqual(await unlimited.send('abc'), ['a', 'b', FULL])
   })
 
   test('the children that a job gets later pass a full key, unless they alone exceed its limit', async () => {
@@ -153,8 +153,8 @@ describe('the room of a key for the children of other queues', () => {
 
   test('a flow waits for the leader of a queue with a limit, and not for that of another', async t => {
     const limited = await newQueues('away', { maxJobsPerKey: 1 })
-    const plain = await newQueues('open', {})
-    const away = [limited, plain].map(({ lower }) => lower.tracked().store.keys.expected)
+    const unlimited = await newQueues('open', {})
+    const away = [limited, unlimited].map(({ lower }) => lower.tracked().store.keys.expected)
     let isAway = true
     const { get } = Object.getOwnPropertyDescriptor(ExpectedChildren.prototype, 'hasLimits')!
     const asked = t.mock.getter(ExpectedChildren.prototype, 'hasLimits', function (this: ExpectedChildren) {
@@ -166,7 +166,7 @@ describe('the room of a key for the children of other queues', () => {
       'it has asked again',
       async () => asked.mock.calls.filter(call => call.this === away[0]).length > 1,
     )
-    assert.deepEqual(await plain.send('a'), ['a'])
+    assert.deepEqual(await unlimited.send('a'), ['a'])
     isAway = false
     assert.deepEqual(await sending, [FULL])
   })

@@ -1,4 +1,4 @@
-// The slots of a direct queue, where a test needs its leader.
+// The slots of a queue, where a test needs its leader.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -9,12 +9,12 @@ import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
-describe('the slots of a direct queue', () => {
+describe('the slots of a queue', () => {
   const shared = sharedScene(1)
 
   test("a removed job that still runs keeps its key's slot at the next leader, until its worker ends it", async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'removed', 'direct', { maxRunningPerKey: 1 })
+    const queue = await queueIn(scene, 'removed', { maxRunningPerKey: 1 })
     const bounce = () => scene.bounce(1, ['removed', 'removed.scheduled'])
     await queue.send(['a1', 'a2'], 'a')
     const running = await scene.take('removed', 1)
@@ -31,7 +31,7 @@ describe('the slots of a direct queue', () => {
     test(`a running job that is ${how} frees its key's slot when its worker ends it`, async () => {
       const { scene } = shared
       const name = `ended-${how.length}`
-      const queue = await queueIn(scene, name, 'direct', { order: 'key' })
+      const queue = await queueIn(scene, name, { order: 'key' })
       await queue.add(['a1'], { key: 'a', descendants: [{ queue: name, id: 'c', value: 'c' }] })
       await scene.accept(name, await scene.take(name, 1))
       const running = await scene.take(name, 1)
@@ -49,7 +49,7 @@ describe('the slots of a direct queue', () => {
 
   test("a cancelled job keeps its key's slot through a renewal, and frees it with an end by its id", async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'renewed', 'direct', { order: 'key' })
+    const queue = await queueIn(scene, 'renewed', { order: 'key' })
     await queue.add(['a1'], { key: 'a', descendants: [{ queue: 'renewed', id: 'c', value: 'c' }] })
     await scene.accept('renewed', await scene.take('renewed', 1))
     const { receipt } = (await scene.take('renewed', 1))[0]!
@@ -71,7 +71,7 @@ describe('the slots of a direct queue', () => {
   ] as const)
     test(`after ${hold} its job is first again, also before its delay is looked at, with fair ${fair}`, async t => {
       const { scene } = shared
-      const queue = await queueIn(scene, `${hold}-${fair}`, 'direct', { fair })
+      const queue = await queueIn(scene, `${hold}-${fair}`, { fair })
       await queue.send(['a1', 'a2'], 'a')
       const [job] = await scene.take(queue.name, 1)
       const { routine } = queue.tracked().promotion
@@ -87,7 +87,7 @@ describe('the slots of a direct queue', () => {
 
   test('a job that is put off without a hold goes last, so that it cannot starve the job that it waits for', async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'polling', 'direct')
+    const queue = await queueIn(scene, 'polling')
     await queue.send(['polls', 'awaited'], 'a')
     const [job] = await scene.take('polling', 1)
     await scene.acknowledge('polling', { release: [{ receipt: job!.receipt, delayMs: 1, counts: false }] })
@@ -97,7 +97,7 @@ describe('the slots of a direct queue', () => {
 
   test("a queue is at its workers' rate limit between two full windows, and no longer when they fall behind", async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'window', 'direct', { lockMs: 12 * HOUR_MS })
+    const queue = await queueIn(scene, 'window', { lockMs: 12 * HOUR_MS })
     await queue.send(named('job', 20))
     const window = { max: 4, ms: 2 * HOUR_MS }
     const take = (max: number) =>
@@ -121,7 +121,7 @@ describe('the slots of a direct queue', () => {
 
   test('the slot of a removed job is free at the next leader when its lock is over', async () => {
     const { scene } = shared
-    const queue = await queueIn(scene, 'lapsed', 'direct', { maxRunningPerKey: 1, lockMs: HOUR_MS })
+    const queue = await queueIn(scene, 'lapsed', { maxRunningPerKey: 1, lockMs: HOUR_MS })
     await queue.send(['a1', 'a2'], 'a')
     await scene.take('lapsed', 1)
     await queue.change([{ remove: { id: 'a1', evenIfActive: true } }])

@@ -1,4 +1,4 @@
-// The keys of a direct queue at its leader: limits, events, and what a new leader knows.
+// The keys of a queue at its leader: limits, events, and what a new leader knows.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -14,7 +14,7 @@ import { HOUR_MS } from './queue-scene.ts'
 
 const keysOf = (jobs: readonly ReceivedJob[]) => jobs.map(({ key }) => key ?? '-').join('')
 
-describe('the keys of a direct queue', () => {
+describe('the keys of a queue', () => {
   const shared = sharedScene(1)
 
   async function newQueue(name: string, settings = {}) {
@@ -54,12 +54,12 @@ describe('the keys of a direct queue', () => {
     await limited.set('a', { maxRunning: 3 })
     await limited.send('aaaabb---')
     assert.equal(keysOf(await limited.receive()), 'aaab---')
-    const plain = await newQueue('alone')
-    await plain.set('a', { maxRunning: 1 })
-    await plain.send('aabb')
-    assert.equal(keysOf(await plain.receive()), 'abb')
-    assert.deepEqual((await plain.set('a', { resets: true })).settings, {})
-    assert.equal(keysOf(await plain.receive()), 'a')
+    const unlimited = await newQueue('alone')
+    await unlimited.set('a', { maxRunning: 1 })
+    await unlimited.send('aabb')
+    assert.equal(keysOf(await unlimited.receive()), 'abb')
+    assert.deepEqual((await unlimited.set('a', { resets: true })).settings, {})
+    assert.equal(keysOf(await unlimited.receive()), 'a')
   })
 
   test('a job that is removed keeps the slot of its key until its worker has ended it', async () => {
@@ -313,19 +313,6 @@ describe('the keys of a direct queue', () => {
     const descendants = ['x', 'y'].map(id => ({ queue: 'full', id, value: id }))
     const [{ error }] = await queue.change([{ attach: { id: 'job', descendants } }])
     assert.match(error.message, /the flow has 2 jobs with the key "a"/)
-  })
-
-  test('a queue with order by key changes its delivery only by the steps that its refusal names', async () => {
-    const { scene } = shared
-    const name = 'switched'
-    await scene.createPlain(name)
-    await scene.known(scene.createOnTopic({ name, order: 'key' }))
-    const direct = true
-    const steps = `${name} --order none && dmq queue create ${name} --direct --order key`
-    await assert.rejects(scene.createOnTopic({ name, direct }), new RegExp(`has order by key.*${steps}`))
-    await scene.known(scene.createOnTopic({ name, order: 'none' }))
-    await scene.known(scene.createOnTopic({ name, direct, order: 'key' }))
-    assert.partialDeepStrictEqual((await scene.describe(name)).settings, { direct, order: 'key' })
   })
 
   test('a suspect that one worker has no room for goes to the next, and no later job of its key passes it', async () => {

@@ -22,7 +22,7 @@ describe('large results', () => {
 
   async function newQueue(name: string, topicConfig = {}) {
     const { scene } = shared
-    await scene.known(scene.createOnTopic({ name, partitions: 1, topicConfig }))
+    await scene.known(scene.create({ name, partitions: 1, topicConfig }))
     const post = (route: string, body: object) =>
       scene.atStorage('POST', `/queues/${name}/tracked/${route}`, body)
     const change = async (one: object) => (await post('change', { changes: [one] })).results[0]
@@ -108,7 +108,7 @@ describe('large results', () => {
       stream: false,
       timeoutMs,
     })
-    const queue = await dmq.createQueue('proxied', { direct: false, track: true })
+    const queue = await dmq.createQueue('proxied')
     let runs = 0
     queue.work(() => `${++runs}`.repeat(200_000), QUIETLY)
     assert.match(
@@ -156,7 +156,7 @@ test('jobs and results of 8 MiB pass each of three brokers, in both libraries', 
       await app.close()
     }
     await using dmq = connect({ urls, timeoutMs })
-    const queue = await dmq.createQueue('own', { track: true, jobBytesMax: 8 * MIB, lockMs: HOUR_MS })
+    const queue = await dmq.createQueue('own', { jobBytesMax: 8 * MIB, lockMs: HOUR_MS })
     queue.work(({ value }) => value === large(`job ${i}`) && large(`end ${i}`))
     assert.ok((await queue.result(await queue.send(large(`job ${i}`)))) === large(`end ${i}`))
   }

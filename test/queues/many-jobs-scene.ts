@@ -1,48 +1,21 @@
 // A queue whose jobs a test moves by hand between the requests of a bulk change or of a list.
 
-import type { TestContext } from 'node:test'
 import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
 import { type Change, changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import type { ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
-import { TopicSource } from '../../src/storage-node/jobs/sources/topic-source.ts'
 import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
-export const KINDS = {
-  direct: { direct: true },
-  tracked: { direct: false, track: true },
-  plain: { direct: false },
-} as const
-export type Kind = keyof typeof KINDS
-
 export const named = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, i) => `${prefix}-${i}`)
 
-/** Runs `act` once, when a change or a list has read its first page of the topic. */
-export function afterFirstRead(t: TestContext, act: () => Promise<unknown>): void {
-  const { walk } = TopicSource.prototype
-  t.mock.method(TopicSource.prototype, 'walk').mock.mockImplementationOnce(async function (
-    this: TopicSource,
-    ...given
-  ) {
-    const page = await walk.apply(this, given)
-    await act()
-    return page
-  })
-}
-
-export async function queueIn(
-  scene: DeliveryScene,
-  name: string,
-  kind: Kind,
-  more: Partial<CreateQueueBody> = {},
-) {
-  const settings = { backoff: 'fixed', backoffMs: HOUR_MS / 4, ...KINDS[kind], ...more } as const
+export async function queueIn(scene: DeliveryScene, name: string, more: Partial<CreateQueueBody> = {}) {
+  const settings = { backoff: 'fixed', backoffMs: HOUR_MS / 4, ...more } as const
   const queue = await directQueueIn(scene, name, settings)
   const ask = (body: ChangeJobsBody): Promise<ChangedJobs> =>
     scene.write('POST', `/queues/${name}/change-jobs`, body)
@@ -59,8 +32,6 @@ export async function queueIn(
       from += (
         await queue.change(ids.slice(from, from + 1_000).map(id => ({ add: { id, value: id, ...job } })))
       ).length
-    if (kind === 'tracked')
-      await until('all are in the topic', async () => (await scene.describe(name)).tracked!.unsent === 0)
   }
   return {
     ...queue,
@@ -68,12 +39,11 @@ export async function queueIn(
     ask,
     phases,
     page,
-    /** Writes records, which get their statuses when they are taken. */
+    /** Writes events to its topic. */
     write,
     add,
-    /** Sends jobs in the usual way of this kind. Each has its id for a value. */
-    send: (ids: readonly string[], key?: string) =>
-      kind === 'plain' ? write(ids, key) : add(ids, { key: key ?? null }),
+    /** Each job has its id for a value. */
+    send: (ids: readonly string[], key?: string) => add(ids, { key: key ?? null }),
     /** `between` runs after each request but the last. */
     changeAll: (change: Change, between: (request: number) => Promise<unknown> = async () => {}) => {
       let requests = 0

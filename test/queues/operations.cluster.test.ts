@@ -29,17 +29,19 @@ describe('operating queues over REST', () => {
   const valuesOf = (jobs: readonly ReceivedJob[]) => jobs.map(({ value }) => value).sort()
   const redrive = (queue: string, body = {}) =>
     redriveAll(next => scene.write('POST', `/queues/${queue}/redrive`, { ...body, ...(next && { next }) }))
+  const add = (queue: string, job: object) =>
+    scene.atStorage('POST', `/queues/${queue}/tracked/change`, { changes: [{ add: job }] })
   const lettersOf = async (queue: string): Promise<LetterView[]> =>
     (await scene.write('GET', `/queues/${queue}/letters`)).letters
-  const deleteRecords = (topic: string) => scene.atStorage('DELETE', `/records/${topic}?before=latest`)
 
-  test('jobs are counted and listed by state, before any fetch and after', async () => {
-    await scene.createOnTopic({ name: 'states', order: 'key' })
+  test('jobs are counted and listed by state', async () => {
+    await scene.create({ name: 'states', order: 'key' })
     await scene.send(
       'states',
       ['a', 'a', 'b', 'c', 'd'].map((key, i) => ({ key, value: `${i}` })),
     )
-    assert.deepEqual(countsOf(await scene.describe('states')), { ...NONE, available: 5, lag: 5 })
+    await until('all are jobs', async () => (await scene.describe('states')).unread === 0)
+    assert.deepEqual(countsOf(await scene.describe('states')), { ...NONE, available: 4, blocked: 1, lag: 5 })
 
     const [, second, third] = await scene.take('states', 3)
     await scene.acknowledge('states', {
@@ -49,39 +51,41 @@ describe('operating queues over REST', () => {
     const view = await scene.describe('states')
     assert.deepEqual(countsOf(view), { available: 1, running: 1, waiting: 1, blocked: 1, lag: 4 })
     assert.deepEqual(view.workers, [{ name: 'w', protocol: 'http', running: 1 }])
-    assert.deepEqual(view.partitions[0]!.longestLine, { offset: 0, jobs: 1 })
 
     const jobs = await scene.jobs('states')
     assert.deepEqual(
-      jobs.map(job => [job.offset, job.state, job.deliveryCount, job.worker, job.failure, job.record!.key]),
+      jobs
+        .map(job => [job.id, job.state, job.deliveryCount, job.worker, job.failure, job.record!.key])
+        .sort(),
       [
-        [0, 'running', 1, 'w', null, 'a'],
-        [1, 'blocked', 0, null, null, 'a'],
-        [2, 'waiting', 1, null, 'no route', 'b'],
-        [4, 'available', 0, null, null, 'd'],
+        ['0-0', 'running', 1, 'w', null, 'a'],
+        ['0-1', 'blocked', 0, null, null, 'a'],
+        ['0-2', 'waiting', 1, null, 'no route', 'b'],
+        ['0-4', 'available', 0, null, null, 'd'],
       ],
     )
     const atStorage = await scene.atStorage('GET', '/queues/states/jobs?state=acquired', undefined, 1)
-    assert.deepEqual(atStorage, { jobs: [jobs[0]], hasMore: false })
-    const page = await scene.write('GET', '/queues/states/jobs?from=1&limit=2')
-    assert.deepEqual(page, { jobs: jobs.slice(1, 3), hasMore: true })
+    assert.deepEqual(atStorage, { jobs: jobs.filter(({ state }) => state === 'running'), hasMore: false })
+    const page = await scene.write('GET', '/queues/states/jobs?limit=2')
+    assert.deepEqual(page, { jobs: jobs.slice(0, 2), hasMore: true })
   })
 
-  test('jobs whose records are deleted count as deleted, before a fetch finds that out and after', async () => {
-    await scene.createOnTopic({ name: 'lost' })
-    await scene.send('lost', ['a', 'b', 'c'])
-    const [job] = await scene.take('lost', 1)
-    await scene.acknowledge('lost', { release: [{ receipt: job!.receipt, delayMs: 0 }] })
-    await deleteRecords('lost')
-    for (const _ of [0, 1]) {
-      const { lag, deleted } = await scene.describe('lost')
-      assert.deepEqual([lag, deleted], [0, 3])
-      assert.deepEqual(await scene.receive('lost'), [])
-    }
+  test('jobs outlive the records of their events, and a dead one is redriven with all its bytes', async () => {
+    await scene.create({ name: 'gone' })
+    const record = { key: 'k', value: { base64: '/wA=' }, headers: [{ name: 'trace', value: '7' }] }
+    await scene.send('gone', [record, 'waits'])
+    await scene.kill('gone', 1)
+    await until('both are jobs', async () => (await scene.describe('gone')).unread === 0)
+    await scene.atStorage('DELETE', '/records/gone?before=latest')
+
+    assert.deepEqual(await redrive('gone'), { ...NOTHING_REDRIVEN, reopened: 1 })
+    const [waits, { key, value, headers }] = (await scene.take('gone', 2)) as [ReceivedJob, ReceivedJob]
+    assert.deepEqual([waits.value, { key, value, headers: headers.slice(0, 1) }], ['waits', record])
+    assert.equal((await scene.describe('gone')).deleted, 0)
   })
 
   test('a paused queue takes jobs and acknowledgements, and hands out nothing until it is resumed', async () => {
-    await scene.createOnTopic({ name: 'paused', partitions: 2 })
+    await scene.create({ name: 'paused', partitions: 2 })
     await scene.send('paused', ['a'])
     const [job] = await scene.take('paused', 1)
     await scene.write('POST', '/queues/paused/pause')
@@ -94,16 +98,17 @@ describe('operating queues over REST', () => {
     assert.equal((await cluster.write('POST', '/queues/nothing/pause')).body.error.code, 'UNKNOWN_GROUP')
   })
 
-  test('a purge while leaders hold state: the lag is 0 at once; backoffs, receipts and scheduled jobs are gone', async () => {
-    await scene.createOnTopic({ name: 'purged', partitions: 2 })
+  test('a purge while leaders hold state: the lag is 0 at once; backoffs, locks and scheduled jobs are gone', async () => {
+    await scene.create({ name: 'purged', partitions: 2 })
     await scene.send(
       'purged',
       [0, 0, 1, 1].map(partition => ({ partition, value: 'old' })),
     )
-    await scene.schedule('purged', 'later', HOUR_MS)
+    await add('purged', { value: 'later', delayMs: HOUR_MS })
+    await until('all are jobs', async () => (await scene.describe('purged')).unread === 0)
     const [running, released] = await scene.take('purged', 2)
     await scene.acknowledge('purged', { release: [{ receipt: released!.receipt, delayMs: HOUR_MS }] })
-    assert.equal((await scene.describe('purged')).schedule!.count, 1)
+    assert.equal((await scene.describe('purged')).phases.scheduled, 1)
 
     assert.deepEqual(await scene.write('POST', '/queues/purged/purge', {}), {
       jobs: 4,
@@ -111,44 +116,42 @@ describe('operating queues over REST', () => {
       dead: 0,
     })
     const view = await scene.describe('purged')
-    assert.deepEqual([countsOf(view), view.schedule!.count], [NONE, 0])
-    assert.deepEqual(await scene.acknowledge('purged', { accept: [running!.receipt] }), [running!.receipt])
+    assert.deepEqual([countsOf(view), view.phases.scheduled], [NONE, 0])
+    assert.deepEqual(await scene.acknowledge('purged', { renew: [running!.receipt] }), [running!.receipt])
 
     await scene.send('purged', ['new'])
-    await scene.schedule('purged', 'now', 0)
+    await add('purged', { value: 'now' })
     assert.deepEqual(valuesOf(await scene.take('purged', 2)), ['new', 'now'])
   })
 
   test('a redriven job has all its attempts and gets a new letter; another queue on the topic sees nothing', async () => {
-    await scene.createOnTopic({ name: 'twice', attempts: 2, backoff: 'off' })
-    await scene.createOnTopic({ name: 'beside', topic: 'twice' })
+    await scene.create({ name: 'twice', attempts: 2, backoff: 'off' })
+    await scene.create({ name: 'beside', topic: 'twice' })
     await scene.send('twice', [{ key: 'k', value: 'v', headers: [{ name: 'trace', value: '7' }] }])
     await scene.acknowledge('beside', {
-      accept: [(await scene.take('beside', 1, { topic: 'twice' }))[0]!.receipt],
+      accept: [(await scene.take('beside', 1))[0]!.receipt],
     })
 
     for (const reason of ['first', 'second']) {
       for (const attempt of [1, 2]) {
-        const [{ receipt, offset, deliveryCount }] = (await scene.take('twice', 1)) as [ReceivedJob]
-        assert.deepEqual([offset, deliveryCount], [0, attempt])
+        const [{ receipt, status, deliveryCount }] = (await scene.take('twice', 1)) as [ReceivedJob]
+        assert.deepEqual([status!.id, deliveryCount], ['0-0', attempt])
         await scene.acknowledge('twice', { release: [{ receipt, reason }] })
       }
       await scene.untilDead('twice', 1)
       const [letter, ...more] = await lettersOf('twice')
       assert.deepEqual([letter!.reason, letter!.deliveryCount, more], [reason, 2, []])
-      assert.deepEqual(letter!.job, { topic: 'twice', partition: 0, offset: 0 })
+      assert.equal(letter!.id, '0-0')
       assert.deepEqual(letter!.record.headers, [{ name: 'trace', value: '7' }])
       assert.equal((await redrive('twice')).reopened, 1)
       assert.equal((await scene.describe('twice')).dead, 0)
     }
     assert.equal((await scene.describe('beside')).lag, 0)
-    const names = (await scene.write('GET', '/queues')).queues.map(({ name }: QueueView) => name)
-    assert.doesNotMatch(names.join(), /redrive/)
   })
 
   test('a redrive ends although its jobs die again at once', async () => {
     await cluster.write('POST', '/topics', { topicName: 'dlq.loop', numPartitions: 2, replicationFactor: 1 })
-    await scene.createOnTopic({ name: 'loop' })
+    await scene.create({ name: 'loop' })
     await scene.send('loop', Array<string>(2_200).fill('x'))
     await scene.kill('loop', 2_200)
 
@@ -157,63 +160,10 @@ describe('operating queues over REST', () => {
     await scene.untilDead('loop', 2_200)
   })
 
-  test('two letters of one death are redriven once, even by two redrives', async () => {
-    await scene.createOnTopic({ name: 'double' })
-    await scene.send('double', ['a'])
-    await scene.kill('double', 1)
-    const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.double')
-    const copy = { key, value, headers, timestamp: timestamp + 1 }
-
-    await scene.send('dlq.double', [copy])
-    assert.deepEqual(await redrive('double'), { ...NOTHING_REDRIVEN, reopened: 1, repeated: 1 })
-    await scene.acknowledge('double', { accept: [(await scene.take('double', 1))[0]!.receipt] })
-    await scene.send('dlq.double', [copy])
-    assert.deepEqual(await redrive('double'), { ...NOTHING_REDRIVEN, repeated: 1 })
-    assert.equal((await scene.describe('double')).lag, 0)
-  })
-
-  test('a retry that is repeated drops the dead letter that the first one has left, and the job runs once', async () => {
-    await scene.createOnTopic({ name: 'halfway' })
-    await scene.send('halfway', ['a'])
-    await scene.kill('halfway', 1)
-    const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.halfway')
-    const retry = async () => {
-      const { isChanged } = await scene.write('POST', '/queues/halfway/retry', { partition: 0, offset: 0 })
-      const { dead, lag } = await scene.describe('halfway')
-      return { isChanged, dead, lag }
-    }
-    // The job is in the queue and has an open letter, as after a crash between the two steps of a retry.
-    const leaveLetter = () => scene.send('dlq.halfway', [{ key, value, headers, timestamp }])
-    const RETRIED = { isChanged: true, dead: 0, lag: 1 }
-    assert.deepEqual(await retry(), RETRIED)
-
-    await leaveLetter()
-    assert.deepEqual(await retry(), RETRIED)
-    const [running] = await scene.take('halfway', 1)
-    await leaveLetter()
-    assert.deepEqual([await retry(), await retry()], [RETRIED, { ...RETRIED, isChanged: false }])
-    await scene.acknowledge('halfway', { accept: [running!.receipt] })
-    assert.deepEqual(await retry(), { isChanged: false, dead: 0, lag: 0 })
-  })
-
-  test('a job that is removed after half a retry leaves no dead letter', async () => {
-    await scene.createOnTopic({ name: 'abandoned' })
-    await scene.send('abandoned', ['a'])
-    await scene.kill('abandoned', 1)
-    const [{ key, value, headers, timestamp }] = await scene.recordsOf('dlq.abandoned')
-    const job = { partition: 0, offset: 0 }
-    await scene.write('POST', '/queues/abandoned/retry', job)
-    await scene.send('dlq.abandoned', [{ key, value, headers, timestamp }])
-
-    const { isChanged } = await scene.write('POST', '/queues/abandoned/remove', job)
-    const { dead, lag } = await scene.describe('abandoned')
-    assert.deepEqual({ isChanged, dead, lag }, { isChanged: true, dead: 0, lag: 0 })
-  })
-
-  test('a redrive leaves the letters of another queue to that one, and passes records that are no letters', async () => {
+  test('a redrive leaves the dead jobs of another queue with the same dead-letter queue', async () => {
     const config = { 'errors.deadletterqueue.topic.name': 'dlq.shared' }
     for (const name of ['one', 'other']) {
-      await scene.createOnTopic({ name, config })
+      await scene.create({ name, config })
       await scene.send(name, [name])
       await scene.kill(name, 1)
     }
@@ -224,43 +174,20 @@ describe('operating queues over REST', () => {
     assert.deepEqual(await redrive('other'), { ...NOTHING_REDRIVEN, reopened: 1 })
   })
 
-  test('a letter whose record is deleted stays dead, until append sends it as a new job', async () => {
-    await scene.createOnTopic({ name: 'gone' })
-    const record = { key: 'k', value: { base64: '/wA=' }, headers: [{ name: 'trace', value: '7' }] }
-    await scene.send('gone', [record])
-    await scene.kill('gone', 1)
-    await deleteRecords('gone')
-
-    assert.deepEqual(await redrive('gone'), { ...NOTHING_REDRIVEN, deleted: 1 })
-    assert.equal((await scene.describe('gone')).dead, 1)
-    assert.deepEqual(await redrive('gone', { append: true }), { ...NOTHING_REDRIVEN, appended: 1 })
-    const [{ key, value, headers, offset }] = (await scene.take('gone', 1)) as [ReceivedJob]
-    assert.deepEqual({ key, value, headers, offset }, { ...record, offset: 1 })
-  })
-
-  test('a letter of a topic that was created again does not reopen the new record at its offset', async () => {
-    await scene.createOnTopic({ name: 'reborn' })
+  test('a redrive runs the dead job of a topic that was created again, and not the new event at its offset', async () => {
+    await scene.create({ name: 'reborn' })
     await scene.send('reborn', ['old'])
     await scene.kill('reborn', 1)
     await cluster.write('DELETE', '/topics/reborn')
-    await scene.createOnTopic({ name: 'reborn' })
+    await scene.create({ name: 'reborn' })
     await scene.send('reborn', ['new'])
     await scene.acknowledge('reborn', { accept: [(await scene.take('reborn', 1))[0]!.receipt] })
-    assert.deepEqual(await redrive('reborn'), { ...NOTHING_REDRIVEN, deleted: 1 })
-  })
-
-  test('a redrive takes over the letters that a killed one has left locked', async () => {
-    await scene.createOnTopic({ name: 'killed' })
-    await redrive('killed')
-    await scene.send('killed', ['a', 'b'])
-    await scene.kill('killed', 2)
-    await scene.take('__redrive.killed', 1, { topic: 'dlq.killed', worker: 'redrive', lockMs: HOUR_MS })
-    assert.equal((await scene.describe('killed')).dead, 2)
-    assert.equal((await redrive('killed')).reopened, 2)
+    assert.deepEqual(await redrive('reborn'), { ...NOTHING_REDRIVEN, reopened: 1 })
+    assert.deepEqual(valuesOf(await scene.receive('reborn', { max: 2 })), ['old'])
   })
 
   test('a purge of the dead jobs leaves the others', async () => {
-    await scene.createOnTopic({ name: 'buried' })
+    await scene.create({ name: 'buried' })
     await scene.send('buried', ['a', 'b'])
     await scene.kill('buried', 1)
     await scene.write('POST', '/queues/buried/purge', { dead: true })
@@ -269,23 +196,26 @@ describe('operating queues over REST', () => {
   })
 
   test('delete takes the topics of a queue, unless another queue uses them; a new queue with its name is empty', async () => {
-    await scene.createOnTopic({ name: 'ended', attempts: 9 })
-    await scene.createOnTopic({ name: 'guest', topic: 'ended', direct: false })
+    await scene.create({ name: 'ended', attempts: 9 })
+    await scene.create({ name: 'guest', topic: 'ended' })
     assert.deepEqual(await scene.write('DELETE', '/queues/ended?validateOnly=true'), {
-      deletedTopics: ['dlq.ended'],
-      keptTopics: ['ended.scheduled', 'ended'],
+      deletedTopics: ['ended.scheduled', 'dlq.ended'],
+      keptTopics: ['ended'],
       spared: [],
     })
-    assert.deepEqual((await scene.write('DELETE', '/queues/guest')).deletedTopics, ['dlq.guest'])
+    assert.deepEqual((await scene.write('DELETE', '/queues/guest')).deletedTopics, [
+      'guest.scheduled',
+      'dlq.guest',
+    ])
     await scene.send('ended', ['a', 'b'])
     await scene.kill('ended', 1)
 
     const { deletedTopics } = await scene.write('DELETE', '/queues/ended')
     assert.deepEqual(deletedTopics, ['ended.scheduled', 'ended', 'dlq.ended'])
     await until('no queue', async () => (await cluster.read('/queues/ended')).status === 404 || undefined)
-    await scene.createOnTopic({ name: 'ended' })
+    await scene.create({ name: 'ended' })
     const { lag, dead, settings } = await scene.describe('ended')
-    assert.deepEqual([lag, dead, settings!.attempts], [0, 0, 5])
+    assert.deepEqual([lag, dead, settings!.attempts], [0, 0, 20])
   })
 
   test('a consumer group and a queue cannot have one name, and nothing is made for the second', async () => {
@@ -297,6 +227,6 @@ describe('operating queues over REST', () => {
 
   test('the routes of consumer groups say that a name is that of a queue', async () => {
     const { error } = (await cluster.read('/consumer-groups/states')).body
-    assert.match(error.message, /states is a queue .* dmq queue/)
+    assert.match(error.message, /states is a queue\b.* dmq queue/)
   })
 })

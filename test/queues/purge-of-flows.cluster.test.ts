@@ -4,16 +4,16 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
-import { type Kind, named, queueIn } from './many-jobs-scene.ts'
+import { named, queueIn } from './many-jobs-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 describe('purges of flows', () => {
   const shared = sharedScene(1)
   let queues = 0
-  const newQueue = (kind: Kind) => queueIn(shared.scene, `flows-${++queues}`, kind)
+  const newQueue = () => queueIn(shared.scene, `flows-${++queues}`)
 
   test('a purge also takes a parent first that has gone on, and waits behind its other children', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     const child = (id: string, more = {}) => ({ queue: queue.name, id, value: id, ...more })
     const others = Array.from({ length: 450 }, (_, i) => child(`child-${i}`))
     await queue.add(['parent'], {
@@ -33,7 +33,7 @@ describe('purges of flows', () => {
   })
 
   test('a purge takes a parent before its children in the same queue, so that it does not die of them', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await queue.add(['parent'], {
       descendants: named('child', 600).map(id => ({ queue: queue.name, id, value: id })),
     })
@@ -43,7 +43,7 @@ describe('purges of flows', () => {
   })
 
   test('a purge takes a parent that was blocked after its children, which are parents too', async () => {
-    const queue = await newQueue('direct')
+    const queue = await newQueue()
     await queue.add(['parent'])
     const lock = (await shared.scene.take(queue.name, 1))[0]!.status!.lock!
     const descendants = [

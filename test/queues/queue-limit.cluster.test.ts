@@ -6,7 +6,7 @@ import { QueueScene } from './queue-scene.ts'
 test('the limit of queues: a further one is refused and leaves no topic, others go on, and a deletion makes room', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
-  await scene.createOnTopic({ name: 'first' })
+  await scene.create({ name: 'first' })
   // Groups with long names, and then with ever shorter ones, take all the room that is left.
   await cluster.nodes.atController(async ({ controller }) => {
     const config = { 'share.delivery.count.limit': '3' }
@@ -24,7 +24,7 @@ test('the limit of queues: a further one is refused and leaves no topic, others 
   assert.deepEqual([status, body.error.code], [400, 'INVALID_REQUEST'])
   assert.match(body.error.message, /the limit of queues\. Delete queues that nobody needs/)
   assert.equal((await cluster.read('/topics/more')).status, 404)
-  assert.equal((await scene.createOnTopic({ name: 'first' })).isNew, false)
+  assert.equal((await scene.create({ name: 'first' })).isNew, false)
   await scene.write('DELETE', '/queues/first')
-  assert.equal((await scene.createOnTopic({ name: 'more' })).isNew, true)
+  assert.equal((await scene.create({ name: 'more' })).isNew, true)
 })

@@ -12,6 +12,7 @@ import { batch, CODECS } from '../harness/kafka/requests.ts'
 import { until } from '../harness/until.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { headersOf, sharedScene, valuesOf } from './delivery-scene.ts'
+import { directQueueIn } from './direct-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
@@ -48,9 +49,9 @@ describe('scheduled records', () => {
   const show = (schedule: string, query = '') =>
     shared.scene.atStorage('GET', `/schedules/${schedule}?${query}`)
 
-  test('a record of any producer reaches a plain topic after 40 days and not before; one of the past at once', async () => {
+  test('a record of any producer reaches a topic after 40 days and not before; one of the past at once', async () => {
     const { scene } = shared
-    const schedule = await create('plain')
+    const schedule = await create('target')
     const now = Math.floor(scene.cluster.nodes.expiryClock.epoch())
     const jobs = [
       job('far', 'in 40 days', { ...after(40 * DAY_MS), 'dmq-key': 'ada', trace: 't' }),
@@ -58,18 +59,18 @@ describe('scheduled records', () => {
       job('past', 'overdue', { 'dmq-deliver-at': now - DAY_MS }),
     ]
     assert.equal((await scene.produce(schedule, batch(jobs, { codec: CODECS.gzip }))).errorCode, 0)
-    await scene.arrived('plain', 1)
+    await scene.arrived('target', 1)
     await scene.advance(40 * DAY_MS - HOUR_MS)
-    assert.deepEqual(valuesOf(await scene.records('plain')), ['overdue'])
+    assert.deepEqual(valuesOf(await scene.records('target')), ['overdue'])
 
     await scene.advance(2 * HOUR_MS)
-    const [, far, ...more] = await scene.arrived('plain', 2)
+    const [, far, ...more] = await scene.arrived('target', 2)
     const { 'dmq-run-id': runId, 'dmq-due-at': dueAt, ...headers } = headersOf(far!)
     assert.match(`${runId}`, /^\w+-0-\w+$/)
     assert.ok(Math.abs(Number(dueAt) - now - 40 * DAY_MS) < HOUR_MS)
     assert.deepEqual([far!.key, headers, more], ['ada', { trace: 't', 'dmq-job-id': 'far' }, []])
     await scene.advance(DAY_MS)
-    assert.equal((await scene.arrived('plain', 3))[2]!.value, 'in 41 days')
+    assert.equal((await scene.arrived('target', 3))[2]!.value, 'in 41 days')
   })
 
   test('by its id a job is found, replaced, moved and cancelled; a new leader fires none of those that are gone', async () => {
@@ -193,29 +194,26 @@ describe('scheduled records', () => {
     assert.equal((await show(schedule)).count, 0)
   })
 
-  test('taken ids and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
+  test('unique and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
     const { scene } = shared
-    await scene.createOnTopic({ name: 'tight' })
-    const at = '/schedules/tight.scheduled'
+    const queue = await directQueueIn(scene, 'tight')
     const define = (name: string, value: string) =>
-      ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage${at}/repeats`, {
+      ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage/schedules/tight.scheduled/repeats`, {
         name,
         value,
         cron: '0 0 29 2 *',
       })
-    const send = async (...ids: string[]) => {
-      const jobs = ids.map(id => ({ id, value: '1', unique: '1d' }))
-      const { results } = await scene.atStorage('POST', `${at}/unique`, { jobs })
-      return results.map((one: any) => one.error?.code ?? (one.isDuplicate ? 'duplicate' : 'stored'))
+    const send = async (id: string) => {
+      const [{ error, duplicateOf }] = await queue.change([{ add: { id, value: '1', reserves: DAY_MS } }])
+      return error?.code ?? (duplicateOf ? 'duplicate' : 'stored')
     }
-    assert.deepEqual(await send('a'), ['stored'])
+    assert.equal(await send('a'), 'stored')
     await scene.take('tight', 1)
-    await until('its marker', async () => (await show('tight.scheduled')).takenIds === 1)
     scene.leaveRoom(t, 'tight.scheduled', 1)
     assert.equal((await define('first', '1')).status, 200)
     assert.equal((await define('second', '1')).body.error.code, 'SCHEDULE_FULL')
     assert.equal((await define('first', '2')).status, 200)
-    assert.deepEqual(await send('a', 'b'), ['duplicate', 'SCHEDULE_FULL'])
+    assert.deepEqual([await send('a'), await send('b')], ['duplicate', 'SCHEDULE_FULL'])
     assert.match(JSON.stringify(await scene.write('GET', '/explain/group/tight')), /SCHEDULE_FULL/)
   })
 

@@ -1,4 +1,4 @@
-// Order by key in a direct queue, between the jobs that are sent to it and the records of its topic.
+// Order by key in a queue, between the jobs that are sent to it and the records of its topic.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -11,7 +11,7 @@ import { queueIn } from './many-jobs-scene.ts'
 describe('sends and records of one key', () => {
   const shared = sharedScene(2)
   const ordered = (name: string, more = {}) =>
-    queueIn(shared.scene, name, 'direct', { order: 'key', replicationFactor: 2, ...more })
+    queueIn(shared.scene, name, { order: 'key', replicationFactor: 2, ...more })
 
   async function run(queue: string, count: number): Promise<unknown[]> {
     const values = []

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { until } from '../harness/until.ts'
-import { type DeliveryScene, sharedScene, valuesOf } from './delivery-scene.ts'
+import { type DeliveryScene, sharedScene } from './delivery-scene.ts'
 import { directQueueIn } from './direct-scene.ts'
 
 /** Returns the sum of all samples of a metric whose lines match. */
@@ -24,44 +24,21 @@ async function untilWaiting(scene: DeliveryScene, name: string, worker: string):
 describe('a job for a worker that waits', () => {
   const shared = sharedScene(1)
 
-  /** Resolves with the fewest syncs between a send and the worker's response. Others, such as those of upkeep, only add to them. */
-  async function syncsIn(scene: DeliveryScene, name: string): Promise<number> {
-    const all: number[] = []
-    for (const worker of ['a', 'b', 'c', 'd', 'e']) {
-      const waiting = scene.receive(name, { worker, waitMs: 60_000 })
-      await untilWaiting(scene, name, worker)
-      const before = await syncsAt(scene)
-      await scene.send(name, [{ key: worker, value: worker }])
-      assert.deepEqual(valuesOf(await waiting), [worker])
-      all.push((await syncsAt(scene)) - before)
-    }
-    return Math.min(...all)
-  }
-
-  test('is stored and locked in one sync', async () => {
-    await shared.scene.createOnTopic({ name: 'idle', partitions: 1 })
-    assert.equal(await syncsIn(shared.scene, 'idle'), 1)
-  })
-
-  test('takes two in a direct queue from its add to its end', async () => {
+  test('takes two syncs from its add to its end', async () => {
     const { scene } = shared
-    const queue = await directQueueIn(scene, 'direct')
+    const queue = await directQueueIn(scene, 'idle')
+    // Other syncs, such as those of upkeep, only add to the fewest.
     const all: number[] = []
     for (const worker of ['a', 'b', 'c', 'd', 'e']) {
-      const waiting = scene.receive('direct', { worker, waitMs: 60_000 })
-      await untilWaiting(scene, 'direct', worker)
+      const waiting = scene.receive('idle', { worker, waitMs: 60_000 })
+      await untilWaiting(scene, 'idle', worker)
       const before = await syncsAt(scene)
       await queue.add(worker)
-      await scene.accept('direct', await waiting)
+      await scene.accept('idle', await waiting)
       assert.deepEqual(await queue.states(worker), ['completed'])
       all.push((await syncsAt(scene)) - before)
     }
     assert.equal(Math.min(...all), 2)
-  })
-
-  test('takes two where keys matter', async () => {
-    await shared.scene.createOnTopic({ name: 'ordered', partitions: 1, order: 'key' })
-    assert.equal(await syncsIn(shared.scene, 'ordered'), 2)
   })
 })
 
@@ -70,7 +47,7 @@ describe('the parts of a queue on three brokers', () => {
 
   test("a queue and its schedule are led by its coordinator's node, until leaders would become uneven", async () => {
     const { scene } = shared
-    await scene.createOnTopic({ name: 'first', partitions: 1 })
+    await scene.create({ name: 'first', partitions: 1 })
     const coordinator = await scene.coordinatorOf('first')
     assert.deepEqual(
       [await scene.leaderOf('first'), await scene.leaderOf('first.scheduled')],
@@ -79,7 +56,7 @@ describe('the parts of a queue on three brokers', () => {
 
     for (let i = 0, made = 0; made < 8; i++)
       if ((await scene.coordinatorOf(`crowd-${i}`)) === coordinator) {
-        await scene.createOnTopic({ name: `crowd-${i}`, partitions: 1 })
+        await scene.create({ name: `crowd-${i}`, partitions: 1 })
         made += 1
       }
     const { image } = scene.cluster.nodes
@@ -93,14 +70,14 @@ describe('the parts of a queue on three brokers', () => {
 
   test('the library goes to the leader, and on to the next one', async t => {
     const { scene } = shared
-    await scene.createOnTopic({ name: 'near', partitions: 1 })
+    await scene.create({ name: 'near', partitions: 1 })
     const urlOf = (id: number) => scene.cluster.storage.find(({ entry }) => entry.id === id)!.url
-    const leader = await scene.leaderOf('near')
+    const leader = await scene.leaderOf('near.scheduled')
     const others = [1, 2, 3].filter(id => id !== leader)
     t.mock.method(Math, 'random', () => 0)
     await using dmq = connect({ urls: [...others, leader].map(urlOf), timeoutMs: 150_000 })
     const queue = dmq.queue('near')
-    const sendsAt = (id: number) => metricAt(urlOf(id), /^dmq_http_requests_total.*records\/:topic.*/)
+    const sendsAt = (id: number) => metricAt(urlOf(id), /^dmq_http_requests_total.*tracked\/change.*/)
     const reaches = (id: number) =>
       until(`broker ${id} gets the sends`, async () => {
         const before = await sendsAt(id)
@@ -110,6 +87,6 @@ describe('the parts of a queue on three brokers', () => {
     await reaches(others[0]!)
     await reaches(leader)
     await scene.cluster.kill(leader)
-    await reaches(await scene.leaderOf('near'))
+    await reaches(await scene.leaderOf('near.scheduled'))
   })
 })

@@ -1,19 +1,17 @@
-// A change of a tracked job that rests on outdated knowledge changes nothing.
+// A change of a job that rests on outdated knowledge changes nothing.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import type { ReadAnswer, ReadBody } from '../../src/shared/protocol/rest/tracked-read-schemas.ts'
 import type { Change, ChangeResult, ChangesBody } from '../../src/shared/protocol/rest/tracked-schemas.ts'
-import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 
-describe('conflicts of tracked jobs', () => {
+describe('conflicts of changes', () => {
   const shared = sharedScene(1)
 
   async function newQueue(name: string) {
     const { scene } = shared
-    await scene.known(scene.createOnTopic({ name, partitions: 1 }))
+    await scene.known(scene.create({ name, partitions: 1 }))
     const post = (route: string, body: object) =>
       scene.atStorage('POST', `/queues/${name}/tracked/${route}`, body)
     return {
@@ -75,42 +73,5 @@ describe('conflicts of tracked jobs', () => {
     assert.deepEqual(await write(oldLock, 'old'), ['LOCK_LOST', 'LOCK_LOST', 'LOCK_LOST'])
     const { jobs, log } = await read({ ids: [id], withData: true, log: { id } })
     assert.deepEqual([jobs[0]!.data!.value, jobs[0]!.progress, log], ['new', 'new', ['new']])
-  })
-
-  test('a late response of the queue that a job has no worker does not end its next attempt', async t => {
-    const { change, read, take, leave } = await newQueue('late')
-    await change([{ add: { id: 'a', value: 'a' } }])
-    await take('old')
-
-    // The first response that says so is held back. The schedule asks again only when it has dealt with that one.
-    const release = Promise.withResolvers<void>()
-    t.after(() => release.resolve())
-    let stage: 'asking' | 'held' | 'askedAgain' = 'asking'
-    const { peerClient } = shared.scene.cluster.nodes.running[0]!.broker
-    const askOnce = peerClient.askOnce.bind(peerClient)
-    t.mock.method(peerClient, 'askOnce', async (...args: Parameters<typeof askOnce>) => {
-      const response: any = await askOnce(...args)
-      if (args[1] !== (messages.inspectRecords as never) || (args[2] as any).group !== 'late') return response
-      if (stage === 'held') stage = 'askedAgain'
-      else if (stage === 'asking' && response.results?.[0] === 'waiting') {
-        stage = 'held'
-        await release.promise
-      }
-      return response
-    })
-    const reach = (wanted: typeof stage) =>
-      until(`the stage ${wanted}`, async () => {
-        // A leap waits for the work that it makes due, and so for the response that is held.
-        void shared.scene.advance(2_000)
-        return stage === wanted
-      })
-
-    await leave('old')
-    await reach('held')
-    await take('new')
-    release.resolve()
-    await reach('askedAgain')
-    const { state, worker, starts } = (await read({ ids: ['a'] })).jobs[0]!
-    assert.deepEqual([state, worker, starts], ['active', 'new', 2])
   })
 })

@@ -1,4 +1,4 @@
-// Tracked jobs beside the other features: leaders that fail, Kafka's share consumers, copies, permissions, and the command line.
+// Statuses beside the other features: leaders that fail, copies, permissions, and the command line.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -13,10 +13,9 @@ import { Application } from '../bullmq/application.ts'
 import { copy } from '../harness/copying.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
-import { workShared } from '../harness/kafka/share-worker.ts'
 import { storedStatus, storedStatuses } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
-import { failureOf, HOUR_MS, jobsInTopic, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
 import { DeliveryScene } from './delivery-scene.ts'
 import { QueueScene } from './queue-scene.ts'
 
@@ -27,7 +26,7 @@ const idsIn = async (queue: Queue<unknown>, state: 'completed' | 'failed') =>
 
 test('statuses, logs, results, priorities and the place of a reader of events survive each broker', async () => {
   await using scene = await Scene.start({ brokers: 3 })
-  const queue = scene.connect().queue<number>(await scene.newQueue({ kind: 'plain' }), { track: true })
+  const queue = scene.connect().queue<number>(await scene.newQueue())
   // So many that a new leader begins with a snapshot.
   const ids = await queue.sendMany(
     Array.from({ length: 6_000 }, (_, value) => ({ value, priority: 6_000 - value })),
@@ -63,7 +62,7 @@ test('a removed job stays removed at a new leader if compaction has dropped its 
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
   const scene = new DeliveryScene(cluster)
-  const queue = await connection.createQueue<number>('mails', { direct: false, partitions: 1, track: true })
+  const queue = await connection.createQueue<number>('mails', { partitions: 1 })
   const config = { 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' }
   await scene.known(scene.write('PATCH', '/topics/mails.scheduled', { config }))
   const lastOffsetOf = async (name: string) => {
@@ -91,51 +90,13 @@ test('a removed job stays removed at a new leader if compaction has dropped its 
   assert.equal((await scene.atStorage('POST', '/queues/mails/tracked/read', {})).counts.delayed, count)
 })
 
-test('a share consumer gets tracked jobs by priority, and no removed one; their statuses follow', async () => {
-  await using cluster = await InnerCluster.start()
-  await using connection = connectTo(cluster)
-  const queue = await connection.createQueue<string>('mails', { direct: false, partitions: 1 })
-  for (const [id, priority] of [
-    ['removed', 0],
-    ['third', 3],
-    ['second', 2],
-    ['first', 1],
-  ] as const)
-    await queue.send(id, { id, priority })
-  await queue.remove('removed')
-  await until(
-    'the most urgent job is in the topic',
-    async () => (await jobsInTopic(queue)).map(({ id }) => id).join() === 'first',
-  )
-
-  const [got, stop] = [[] as string[], new AbortController()]
-  const working = workShared({
-    ports: cluster.kafkaPorts,
-    group: 'mails',
-    topic: 'mails',
-    maxRecords: 10,
-    signal: stop.signal,
-    judge: records =>
-      records.map(record => ({
-        ...record,
-        type: got.push(JSON.parse(`${record.record!.value}`)) === 2 ? 'reject' : 'accept',
-      })),
-    confirmed() {},
-  })
-  assert.equal(await queue.result('third'), undefined)
-  stop.abort()
-  await working
-  assert.deepEqual(got, ['first', 'second', 'third'])
-  assert.match((await failureOf(queue.result('second'))).message, /share consumer has rejected it/)
-})
-
 for (const way of ['cluster', 'backup'])
-  test(`dmq copy takes tracked jobs in every state through a ${way}, and each unfinished one runs once`, async t => {
+  test(`dmq copy takes jobs in every state through a ${way}, and each unfinished one runs once`, async t => {
     await using source = await InnerCluster.start()
     await using target = await InnerCluster.start()
     await using here = connectTo(source)
     await using there = connectTo(target)
-    const queue = await here.createQueue<string>('mails', { direct: false, partitions: 1, track: true })
+    const queue = await here.createQueue<string>('mails', { partitions: 1 })
     await queue.sendMany(['done', 'dead'].map(id => ({ value: id, id })))
     const worker = queue.work(
       async ({ value, log }) =>
@@ -183,7 +144,7 @@ test('senders add, workers tell of their own jobs, and only --manage reads resul
     operator: { password: 'secret', roles: ['operator'] },
   } as const
   await using scene = await Scene.start({ security: { users }, queues: { mails: {} } })
-  const as = (user: string) => scene.connect({ user, password: 'secret' }).queue('mails', { track: true })
+  const as = (user: string) => scene.connect({ user, password: 'secret' }).queue('mails')
   const [sender, runner, manager, operator] = Object.keys(users).map(as) as [
     Queue<unknown>,
     Queue<unknown>,
@@ -219,11 +180,11 @@ test('senders add, workers tell of their own jobs, and only --manage reads resul
   assert.equal((await failureOf(operator.result(id))).code, 'TOPIC_AUTHORIZATION_FAILED')
 })
 
-test('the command line sends a tracked job, and shows its status, log, result and events as text', async () => {
+test('the command line sends a job, and shows its status, log, result and events as text', async () => {
   await using cluster = await InnerCluster.start()
   await using connection = connectTo(cluster)
   const dmq = (line: string) => cluster.dmq(...line.split(' '))
-  await dmq('queue create reports --no-direct --track --history 1d')
+  await dmq('queue create reports --history 1d')
   assert.match(await dmq('job send reports --value 5 --id may --job-name monthly --priority 2'), /1 job sent/)
   assert.match(await dmq('job list reports --state available'), /may +monthly +available /)
   connection.queue('reports').work(job => job.log('\x1b[2Jpage 1').then(() => ({ pages: 1 })))
@@ -234,7 +195,7 @@ test('the command line sends a tracked job, and shows its status, log, result an
     await dmq('job events reports --after 0 --no-follow'),
     /added +may +monthly.*active +may.*completed +may/s,
   )
-  assert.match(await dmq('queue describe reports'), /\ncompleted +1\n.*tracks +all jobs/s)
+  assert.match(await dmq('queue describe reports'), /\ncompleted +1\n/)
   assert.match(await dmq('job remove reports may'), /had completed, and is removed/)
 })
 
@@ -245,15 +206,11 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
     dmqBackend({
       urls: cluster.storage[0]!.url,
       timeoutMs: PATIENTLY.withinMs,
-      newQueues: { direct: false },
     }),
   )
   const queue = app.queue('ticks')
   await queue.upsertJobScheduler('tick', { every: HOUR_MS })
-  await until(
-    'its first job is in the topic',
-    async () => (await new QueueScene(cluster).jobs('ticks')).length === 1,
-  )
+  await until('its first job waits', async () => (await new QueueScene(cluster).jobs('ticks')).length === 1)
   t.mock.getter(cluster.nodes.running[0]!.broker, 'writeFault', () => 'the disk is nearly full')
   assert.equal((await failureOf(queue.add('a', {}))).code, 'KAFKA_STORAGE_ERROR')
   await new Promise(resolve => app.worker('ticks', async () => {}).on('completed', resolve))
@@ -261,19 +218,4 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
   await queue.obliterate()
   assert.deepEqual([await queue.count(), await queue.isPaused()], [0, false])
   await app.close()
-})
-
-test('a removed job does not run, also if its partition can remember no more removals', async t => {
-  await using cluster = await InnerCluster.start()
-  await using connection = connectTo(cluster)
-  const queue = await connection.createQueue<string>('mails', { direct: false, track: true })
-  await queue.sendMany(['removed', 'kept'].map(id => ({ value: id, id })))
-  await until('both are in the topic', async () => (await jobsInTopic(queue)).length === 2)
-  t.mock.method(cluster.nodes.running[0]!.jobs.leaders, 'change', async () => ['tooMany'])
-  await queue.remove('removed')
-  assert.equal((await jobsInTopic(queue)).length, 2)
-  const ran: string[] = []
-  queue.work(({ value }) => void ran.push(value))
-  await queue.result('kept')
-  assert.deepEqual([ran, await storedStatus(queue, 'removed')], [['kept'], null])
 })

@@ -16,50 +16,42 @@ import { HOUR_MS, QueueScene, served } from './queue-scene.ts'
 const MIB = 1024 * 1024
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)
 
-test('a partition without a leader: a worker goes on with the others, and its outcomes there wait', async () => {
+test('a partition without a leader: the events of the others run, and its own when it is back', async () => {
   await using scene = await Scene.start({ brokers: 3 })
   const { cluster } = scene
-  await cluster.createTopic('split', { partitions: 3, replicas: 1 })
-  await cluster.createQueue('split', { direct: false, lockMs: HOUR_MS })
-  const away = await cluster.leader('split', 2)
-  for (const partition of [0, 1, 2])
-    await cluster.produce(
-      'split',
-      ...numbers(partition === 2 ? 10 : 0).map(n => ({ partition, value: `${n}` })),
-    )
-  const gate = Promise.withResolvers<void>()
-  const runs: number[] = []
-  const urls = cluster.urls.filter((_, i) => i + 1 !== away.id)
-  const errors: unknown[] = []
-  const handler = async ({ partition }: { partition: number }) => {
-    runs.push(partition)
-    await gate.promise
-  }
-  scene
-    .connect({ urls })
-    .queue('split')
-    .work(handler, { concurrency: 4, onError: (error, job) => job && errors.push(error) })
-  await until('four jobs run', async () => runs.length === 4)
+  await cluster.createTopic('events', { partitions: 3, replicas: 1 })
+  await cluster.createQueue('split', { topic: 'events', lockMs: HOUR_MS })
+  const own = await cluster.leader('split.scheduled')
+  const leaders = await Promise.all([0, 1, 2].map(partition => cluster.leader('events', partition)))
+  const lost = leaders.findIndex(({ id }) => id !== own.id)
+  const away = leaders[lost]!
+  const healthy = [0, 1, 2].filter(partition => leaders[partition]!.id !== away.id)
   await away.kill()
-  gate.resolve()
 
-  await cluster.produce('split', ...numbers(100).map(n => ({ partition: n % 2, value: `${n}` })))
-  await until('the healthy partitions are done', async () => runs.length === 104)
+  const runs: unknown[] = []
+  const errors: unknown[] = []
+  scene
+    .connect({ urls: cluster.urls.filter((_, i) => i + 1 !== away.id) })
+    .queue('split')
+    .work(({ value }) => void runs.push(value), {
+      concurrency: 4,
+      onError: (error, job) => job && errors.push(error),
+    })
+  await cluster.produce(
+    'events',
+    ...numbers(100).map(n => ({ partition: healthy[n % healthy.length]!, value: `${n}` })),
+  )
+  await until('the healthy partitions are done', async () => runs.length === 100)
   await away.start()
+  await cluster.produce('events', ...numbers(10).map(n => ({ partition: lost, value: `${100 + n}` })))
   await cluster.drained('split', PATIENTLY)
-  assert.deepEqual([runs.length, errors], [110, []])
+  assert.deepEqual([runs.length, new Set(runs).size, errors], [110, 110, []])
 })
 
-test('late acceptances: finish a job that another worker holds, and are lost for a dead one and after its redrive', async () => {
+test('a late acceptance is lost for a dead job, also after its redrive', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
-  await scene.createOnTopic({ name: 'late', attempts: 2, backoff: 'off' })
-  await scene.send('late', ['finished'])
-  const [first] = await scene.take('late', 1, { worker: 'slow', lockMs: 1_000 })
-  await scene.take('late', 1, { worker: 'next' })
-  for (const _ of [1, 2]) assert.deepEqual(await scene.acknowledge('late', { accept: [first!.receipt] }), [])
-  assert.deepEqual(await scene.jobs('late'), [])
-
+  await scene.create({ name: 'late', attempts: 2, backoff: 'off' })
   await scene.send('late', ['dies'])
   await scene.take('late', 1, { lockMs: 1_000 })
   const [{ receipt }] = (await scene.take('late', 1, { lockMs: 1_000 })) as [any]
@@ -73,7 +65,7 @@ test('late acceptances: finish a job that another worker holds, and are lost for
 test('late originals: undo neither a later move nor a later resume', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
-  await scene.createOnTopic({ name: 'moved' })
+  await scene.create({ name: 'moved' })
   await scene.schedule('moved', 'id', HOUR_MS)
   const url = cluster.storage[0]!.url
   await using connection = connect({ urls: url })
@@ -104,12 +96,12 @@ test('late originals: undo neither a later move nor a later resume', async () =>
   assert.equal((await scene.describe('moved')).isPaused, false)
 })
 
-test('the configs of all brokers are the defaults of share groups', async () => {
+test('the configs of all brokers are the defaults of queues', async () => {
   await using cluster = await InnerCluster.start(1)
   const scene = new QueueScene(cluster)
   await scene.write('PATCH', '/configs', { config: { 'group.share.record.lock.duration.ms': 600_000 } })
   await scene.write('POST', '/queues', { name: 'usual' })
-  await scene.createOnTopic({ name: 'own' })
+  await scene.create({ name: 'own' })
   for (const [name, lockMs] of [
     ['usual', 600_000],
     ['own', HOUR_MS],
