@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TierCommit } from '../../src/shared/metadata/commands/commit-tier.ts'
 import type { StorageNode } from '../../src/storage-node/node/storage-node.ts'
-import { ask } from '../harness/http.ts'
 import { createTopic } from '../harness/kafka-cluster.ts'
 import { until, within } from '../harness/until.ts'
+import { Member } from '../kafka/share-group.ts'
+import { DeliveryScene } from '../queues/delivery-scene.ts'
 import { HOUR_MS, ledBy, logOf, numbers, partitionOf, read, startTiered, TIERED, write } from './scene.ts'
 
 const never = () => new Promise<never>(() => {})
@@ -192,18 +193,13 @@ test('objects of an unknown topic are reported, and stay', async () => {
   assert.deepEqual(cluster.keys(), [key])
 })
 
-test('a job in a bucket that hangs keeps its attempts, and holds up no other job', async () => {
+test('the record of a share group in a bucket that hangs keeps its attempts, and holds up no other', async t => {
   await using cluster = await startTiered()
   const { bucket, nodes } = cluster
-  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
-  await cluster.write('PATCH', '/topics/mail', { config: TIERED })
-  const receive = async () => {
-    const url = `${cluster.storage[0]!.url}/api/v1/storage/queues/mail/receive`
-    const { records = [] } = (await ask('POST', url, { worker: 'w', waitMs: 1_000 })).body
-    return records.length === 0 ? null : records.map((one: any) => [one.offset, one.deliveryCount])
-  }
+  const member = await Member.ofNewGroup(t, new DeliveryScene(cluster), 'mail', { topicConfig: TIERED })
+  const take = async () => (await member.take(1)).map(({ offset, deliveryCount }) => [offset, deliveryCount])
   await write(cluster, [0], 'mail')
-  assert.deepEqual(await until('the first delivery', receive), [[0, 1]])
+  await member.acknowledge('release', await member.take(1))
   await cluster.evict('mail')
   // No cache has the record after this.
   await cluster.kill(1)
@@ -212,10 +208,7 @@ test('a job in a bucket that hangs keeps its attempts, and holds up no other job
   const [get, outage] = [bucket.readPart.bind(bucket), Promise.withResolvers<void>()]
   bucket.readPart = (...part) => outage.promise.then(() => get(...part))
   await write(cluster, [1], 'mail')
-  assert.deepEqual(await within('the new job', until('a delivery', receive)), [[1, 1]])
+  assert.deepEqual(await within('the new record', take()), [[1, 1]])
   outage.resolve()
-  const again = await until('the old job', async () =>
-    (await receive())?.find(([offset]: number[]) => offset === 0),
-  )
-  assert.deepEqual(again, [0, 2])
+  assert.deepEqual(await take(), [[0, 2]])
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { patientClient } from '../harness/kafka/kafkajs.ts'
 import { allEvicted, EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
@@ -35,12 +36,15 @@ test('a group whose records are only in the bucket is warned before retention de
   assert.doesNotMatch(await cluster.dmq('explain', 'group', 'middle'), /is about to lose records/)
 })
 
-test('the age of the oldest job of a queue counts the records that only the bucket has', async t => {
+test('the age of the oldest job of a queue counts the unread events that only the bucket has', async t => {
   await using cluster = await startInFolder({ ...EVICTING, 'retention.ms': `${10 * DAY_MS}` })
-  await cluster.dmq('queue', 'create', 'x', '--no-direct')
+  await cluster.dmq('queue', 'create', 'x')
   const producer = (await patientClient(cluster)).producer()
   await producer.connect()
   t.after(() => producer.disconnect())
+  // A queue without workers reads no more than these.
+  await producer.send({ topic: 'x', messages: Array(READY_MAX).fill({ value: 'new' }) })
+  await allEvicted(cluster, 'x')
   for (const days of [9, 1]) {
     await producer.send({
       topic: 'x',
@@ -49,7 +53,7 @@ test('the age of the oldest job of a queue counts the records that only the buck
     await allEvicted(cluster, 'x')
   }
   await until('the oldest job is nine days old', async () => {
-    const { oldestAvailableMs } = (await cluster.read('/queues/x')).body
-    return Math.round(oldestAvailableMs / DAY_MS) === 9
+    const { oldestAvailableMs, unread } = (await cluster.read('/queues/x')).body
+    return unread === 2 && Math.round(oldestAvailableMs / DAY_MS) === 9
   })
 })

@@ -6,6 +6,7 @@ import { RawClient } from '../harness/kafka/raw-client.ts'
 import { fetchRequest, TIMEOUT_MS } from '../harness/kafka/requests.ts'
 import { createTopic } from '../harness/kafka-cluster.ts'
 import { until, within } from '../harness/until.ts'
+import { DeliveryScene, valuesOf } from '../queues/delivery-scene.ts'
 import { findingOf, leaderPort, ledBy, numbers, read, startTiered, TIERED, write } from './scene.ts'
 
 const MAX_WAIT_MS = 60_000
@@ -129,33 +130,24 @@ test('a fetch from the bucket does not wait for fetch.min.bytes', async () => {
   assert.ok(performance.now() - began < MAX_WAIT_MS, 'it was answered before its wait was over')
 })
 
-test('a redrive and a list of jobs fail in an outage, and work after it', async () => {
+test('in an outage a queue lists, redrives and runs its jobs, and it reads its events afterwards', async () => {
   await using cluster = await startTiered()
-  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
-  await cluster.dmq('job', 'send', 'mail', '--value', '{}')
-  await cluster.dmq('queue', 'receive', 'mail', '--reject', 'bad', '--wait', '1m')
-  await until('the dead letter is written', async () => (await cluster.dmq('consume', 'dlq.mail')).length > 0)
-  await cluster.dmq('job', 'send', 'mail', '--value', '{}')
-  for (const topic of ['mail', 'dlq.mail']) {
-    await cluster.write('PATCH', `/topics/${topic}`, { config: { ...TIERED, 'retention.ms': '-1' } })
-    await cluster.evict(topic)
-  }
+  await write(cluster, [7])
+  await cluster.evict()
   const heal = await hang(cluster)
   cluster.bucket.isDown = true
   heal()
 
-  await Promise.all([
-    assert.rejects(
-      cluster.dmq('queue', 'redrive', 'mail'),
-      /dlq.mail-0 are in the bucket.*the bucket is down/,
-    ),
-    assert.rejects(cluster.dmq('job', 'list', 'mail'), /mail-0 are in the bucket.*the bucket is down/),
-  ])
-  const { findings } = (await cluster.read('/explain/group/mail')).body
-  assert.match(JSON.stringify(findings), /JOBS_DEAD.*oldest jobs cannot be read.*the bucket is down/)
-  cluster.bucket.isDown = false
-  const redriven = await until('the redrive works', () =>
-    cluster.dmq('queue', 'redrive', 'mail').catch(() => null),
+  const scene = new DeliveryScene(cluster)
+  await scene.create({ name: 'mail', topic: 'x' })
+  await cluster.dmq('job', 'send', 'mail', '--id', 'sent', '--value', '{}')
+  await scene.kill('mail', 1)
+  assert.match(await cluster.dmq('job', 'list', 'mail', '--state', 'dead'), /sent/)
+  assert.match(await cluster.dmq('queue', 'redrive', 'mail'), /1 job redriven/)
+  assert.deepEqual(
+    [valuesOf(await scene.take('mail', 1)), (await scene.describe('mail')).unread],
+    [['{}'], 1],
   )
-  assert.match(redriven, /1 job redriven/)
+  cluster.bucket.isDown = false
+  assert.equal((await scene.take('mail', 1))[0]!.status!.id, '0-0')
 })

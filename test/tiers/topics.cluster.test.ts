@@ -156,18 +156,19 @@ test('switching off needs a confirmation, and keeps what is on the disk', async 
   assert.deepEqual(await valuesOf('orders'), ['local'])
 })
 
-test('a queue delivers jobs that are only in the bucket', async () => {
-  await cluster.createQueue('mail', { direct: false, partitions: 1 })
+test('a queue reads events that are only in the bucket', async () => {
+  await cluster.createTopic('mail', { partitions: 1 })
   await api('PATCH', '/topics/mail', { config: TIERED })
   await cluster.produce('mail', { value: '"hello"' })
   await evicted('mail', 1)
+  await cluster.createQueue('mail')
   const { body } = await ask('POST', `${cluster.urls[0]}/api/v1/storage/queues/mail/receive`, {
     worker: 'w',
     waitMs: 30_000,
   })
   assert.deepEqual(
-    body.records.map(({ offset }: { offset: number }) => offset),
-    [0],
+    body.records.map(({ value }: { value: string }) => value),
+    ['"hello"'],
   )
 })
 

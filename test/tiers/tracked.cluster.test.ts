@@ -1,8 +1,8 @@
-// Tracked jobs whose records are only in the bucket. Their statuses have all that they need.
+// Jobs whose events are only in the bucket. Their statuses have all that they need.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { connect, Reject } from '../../src/clients/queue-library/index.ts'
+import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
 import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
 import { PATIENTLY, QUIETLY } from '../queue-client/scene.ts'
@@ -10,12 +10,12 @@ import { startTiered, TIERED } from './scene.ts'
 
 async function startWithQueue() {
   const cluster = await startTiered()
-  await cluster.dmq('queue', 'create', 'mail', '--no-direct', '--partitions', '1')
+  await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
   await cluster.write('PATCH', '/topics/mail', { config: TIERED })
   const dmq = connect({ urls: cluster.storage[0]!.url, timeoutMs: PATIENTLY.withinMs })
   return {
     cluster,
-    queue: dmq.queue<string>('mail', { track: true }),
+    queue: dmq.queue<string>('mail'),
     async [Symbol.asyncDispose]() {
       await dmq.close()
       await cluster[Symbol.asyncDispose]()
@@ -23,14 +23,16 @@ async function startWithQueue() {
   }
 }
 
-const isInTopic = (queue: any, id: string) =>
-  until(`${id} is in the topic`, async () => (await queue.job(id))?.offset != null)
+/** Resolves with the id of the event's job, once it is one. */
+async function publish(queue: Queue<string>, value: string): Promise<string> {
+  await queue.publish(value)
+  return until('the event is a job', async () => (await queue.jobs({ state: 'available' }))[0]?.id)
+}
 
-test('a tracked job whose record was given up runs all the same', async () => {
+test('a job whose event was given up runs all the same', async () => {
   await using scene = await startWithQueue()
   const { cluster, queue } = scene
-  const id = await queue.send('lost')
-  await isInTopic(queue, id)
+  const id = await publish(queue, 'lost')
   await cluster.evict('mail')
   const { topicId } = (await cluster.read('/topics/mail')).body
   for (const key of cluster.keys().filter(one => one.includes(topicId))) cluster.bucket.objects.delete(key)
@@ -41,10 +43,10 @@ test('a tracked job whose record was given up runs all the same', async () => {
   assert.equal(await queue.result(id), 'ran lost')
 })
 
-test('a failed job is retried while the bucket is down, and leaves no dead letter', async () => {
+test('a failed job is retried while the bucket is down', async () => {
   await using scene = await startWithQueue()
   const { cluster, queue } = scene
-  const id = await queue.send('once', { keepCompleted: { count: 0 } })
+  const id = await publish(queue, 'once')
   const failing = queue.work(() => Promise.reject(new Reject('no')), QUIETLY)
   await until('it is dead', async () => {
     const { dead, lag } = (await cluster.read('/queues/mail')).body
