@@ -285,12 +285,12 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
     // Kafka may tell a start offset that trails.
     const output = await copy(`${line} --topic jobs --finish`)
     const again = Number(/group mailers: up to (\d) finished records/.exec(output)?.[1])
-    const queue = await until('the queue is described', async () => {
-      const { body } = await cluster.read('/queues/mailers')
-      return body.isComplete && body
+    const { available } = await until('the group is described', async () => {
+      const [partition] = (await cluster.read('/consumer-groups/mailers')).body.share.partitions
+      return partition.end !== null && partition
     })
     assert.ok(again >= 2 && again <= 4, output)
-    assert.equal(queue.available, 2 + again)
+    assert.equal(available, 2 + again)
     assert.deepEqual(
       (await cluster.read('/configs')).body.own.find(({ name }: any) => name === 'mailers').config,
       config,

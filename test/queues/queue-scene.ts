@@ -39,21 +39,6 @@ export class QueueScene {
     return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
   }
 
-  /** For the tests that still count on it: a new queue with only a name has its jobs in its topic. */
-  async createOnTopic(body: CreateQueueBody): Promise<CreatedQueue> {
-    const { status } = await this.#cluster.write('GET', `/queues/${body.name}`)
-    const isPlain = status === 404 && [body.topic, body.where, body.keyBy].every(one => one === undefined)
-    return this.write('POST', '/queues', { lockMs: HOUR_MS, ...(isPlain && { direct: false }), ...body })
-  }
-
-  /** A queue that is made direct after this takes over from its share group. */
-  async createPlain(
-    name: string,
-    { partitions = 1, replicationFactor }: Partial<CreateQueueBody> = {},
-  ): Promise<void> {
-    await this.createOnTopic({ name, partitions, ...(replicationFactor && { replicationFactor }) })
-  }
-
   async send(topic: string, records: readonly (string | object)[]): Promise<void> {
     await this.#cluster.caughtUp()
     const lines = records.map(one => `${JSON.stringify(typeof one === 'string' ? { value: one } : one)}\n`)
