@@ -38,9 +38,12 @@ for (const [name, settings, count, verb] of [
     const queue = connection.queue<{ n: number; text: string }>(await scene.newQueue())
     const numbers = Array.from({ length: count }, (_, n) => n)
     await Promise.all(numbers.map(n => queue[verb]({ n, text: 'x'.repeat(500) })))
-    await until('all are jobs', async () => (await queue.counts()).available >= count)
+    const stored =
+      verb === 'send'
+        ? await scene.valuesIn(queue.name)
+        : (await scene.cluster.records(queue.name, PATIENTLY)).map(({ value }) => JSON.parse(`${value}`))
     assert.deepEqual(
-      (await scene.valuesIn(queue.name)).map(({ n }) => n),
+      stored.map(({ n }) => n),
       numbers,
     )
     assert.match(nginx.errors(), /too large body/)
