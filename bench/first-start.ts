@@ -13,7 +13,7 @@ import type { Listening } from '../test/harness/server-process.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import type { Application, Report } from './lib/queues/application.ts'
-import { built, checkoutOf, releaseOf } from './lib/releases.ts'
+import { AS_TODAY, built, checkoutOf, releaseOf } from './lib/releases.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 import { LAST_SIGNAL, startDmq } from './lib/servers.ts'
 
@@ -28,7 +28,6 @@ const ROWS = ['replicas', 'many']
 const values = benchOptions('first-start', 'How long does the first start of an application take?', {
   only: [ROWS.join(), 'the rows to measure, with commas'],
   brokers: [[1, 3], 'the sizes of the cluster'],
-  direct: [0, '1: the queues are direct, as `dmq-bullmq/register` makes them. Release 0.6 has none'],
   queues: [1_000, 'the queues of the row "many", which has one process'],
   seconds: [10, 'how long the idle nodes of that row are watched; 0: not at all'],
   timeout: [
@@ -36,7 +35,7 @@ const values = benchOptions('first-start', 'How long does the first start of an 
     'the seconds after which the backend refuses a job; with more, the nodes are patient too',
   ],
   rounds: [1, 'how often each row is measured'],
-  beside: ['', 'commits or folders of DMQ to compare with, with commas; from 0.6 on'],
+  beside: ['', 'commits or folders of DMQ to compare with, with commas; from 0.7 on'],
 })
 
 type Row = { readonly processes: number; readonly queues: number; readonly idleSeconds: number }
@@ -112,7 +111,7 @@ async function measure(checkout: string, brokers: number, row: Row, folder: stri
     urls: storage.map(({ url }) => url),
     queues: row.queues,
     timeoutMs: 1_000 * values.timeout,
-    newQueues: values.direct > 0 ? { direct: true } : {},
+    newQueues: AS_TODAY,
   }
   const processes = Array.from({ length: row.processes }, () =>
     fork(join(import.meta.dirname, 'lib/queues/application.ts'), [JSON.stringify(application)]),

@@ -14,17 +14,13 @@ import { cellOf } from './lib/rows.ts'
 import { request } from './lib/servers.ts'
 import { median } from './lib/stats.ts'
 
-const KINDS = ['plain', 'tracked'] as const
 const PAGE = 100
 const WARM_REQUESTS = 20
-/** A plain job waits for its retry in its partition, which takes 100,000 unfinished ones. */
-const PLAIN_RETRYING_MAX = 90_000
 
 const values = benchOptions('job-lists', 'Do counts and a first page cost more beside many jobs?', {
   many: [1_000_000, 'the jobs of the large queue'],
   few: [1_000, 'the jobs of the small one'],
   only: [FILLED_PHASES.join(), 'the states to measure, with commas'],
-  kinds: [KINDS.join(), 'the kinds of jobs, with commas'],
   requests: [200, 'how often each queue is asked for each figure'],
 })
 
@@ -53,16 +49,11 @@ async function compare(urls: readonly string[], requests: Requests): Promise<(nu
   return [...cpuMs, ratioOf('cpuMs'), ratioOf('ms')].map(value => cellOf([value]))
 }
 
-async function measure(
-  kind: string,
-  phase: FilledPhase,
-  folder: string,
-): Promise<(string | number | null)[]> {
-  const many =
-    kind === 'plain' && phase === 'retrying' ? Math.min(values.many, PLAIN_RETRYING_MAX) : values.many
+async function measure(phase: FilledPhase, folder: string): Promise<(string | number | null)[]> {
+  const { many } = values
   await using dmq = await DmqQueues.start(folder, 1)
   const urls: string[] = []
-  for (const count of [values.few, many]) urls.push(await queueIn(dmq, phase, kind === 'tracked', count))
+  for (const count of [values.few, many]) urls.push(await queueIn(dmq, phase, count))
   const { pid } = dmq.storage[0]!
   const counts = await compare(urls, {
     pid,
@@ -72,7 +63,7 @@ async function measure(
     urls.map(url => `${url}/search?state=${phase}&limit=${PAGE}`),
     { pid, isRight: ({ jobs }) => jobs.length >= Math.min(PAGE, values.few, many) },
   )
-  return [`${kind}, ${phase}`, many, ...counts, ...pages]
+  return [phase, many, ...counts, ...pages]
 }
 
 function chosen<Name extends string>(given: string, all: readonly Name[]): Name[] {
@@ -82,19 +73,16 @@ function chosen<Name extends string>(given: string, all: readonly Name[]): Name[
   process.exit(2)
 }
 
-const [kinds, phases] = [chosen(values.kinds, KINDS), chosen(values.only, FILLED_PHASES)]
+const phases = chosen(values.only, FILLED_PHASES)
 console.log(machineLine())
 const rows: (string | number | null)[][] = []
-for (const kind of kinds)
-  for (const phase of phases) {
-    console.error(`measuring ${kind}, ${phase}`)
-    const folder = join('.dmq', `bench-job-lists-${process.pid}`)
-    rows.push(
-      await measure(kind, phase, folder).finally(() => rmSync(folder, { recursive: true, force: true })),
-    )
-    // A row takes minutes, and must not be lost with a later one.
-    console.error(rows.at(-1)!.join('  '))
-  }
+for (const phase of phases) {
+  console.error(`measuring ${phase}`)
+  const folder = join('.dmq', `bench-job-lists-${process.pid}`)
+  rows.push(await measure(phase, folder).finally(() => rmSync(folder, { recursive: true, force: true })))
+  // A row takes minutes, and must not be lost with a later one.
+  console.error(rows.at(-1)!.join('  '))
+}
 const headings = (what: string): string[] => [`${what} CPU ms, few`, 'many', 'ratio', 'of latencies']
 console.log(
   `\n${table([`beside ${values.few} jobs`, 'jobs', ...headings('counts'), ...headings('page')], rows)}`,

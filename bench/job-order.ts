@@ -76,7 +76,7 @@ const chosen = Object.entries(ORDERS).filter(([name], i) => i === 0 || name.incl
 for (const [name, order] of chosen)
   try {
     await using dmq = await DmqQueues.start(folder, 1, checkout)
-    const queue = await dmq.newQueue(name, { direct: true, ...(order.fair && { fair: true }) })
+    const queue = await dmq.newQueue(name, order.fair ? { fair: true } : {})
     const began = Date.now()
     const dueFrom = began + 1.5 * fillMs
     await fill(queue, order, dueFrom)

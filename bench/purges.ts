@@ -1,6 +1,6 @@
 // Does a purge cost what it drops, and does a large one hold up other queues? npm run bench -- purges [--many N]
 //
-// One storage node has all queues, which are direct and fair. The purges of one key go to a small and a large queue in pairs, and each
+// One storage node has all queues, which are fair. The purges of one key go to a small and a large queue in pairs, and each
 // is first in every other pair. While the large queue is purged, another one gets one job after the other.
 
 import { rmSync } from 'node:fs'
@@ -27,7 +27,7 @@ const values = benchOptions('purges', 'Does a purge cost what it drops, and does
 })
 
 async function filled(dmq: DmqQueues, count: number): Promise<DmqQueue> {
-  const own = await dmq.newQueue('fair', { direct: true, fair: true })
+  const own = await dmq.newQueue('fair', { fair: true })
   let sent = 0
   await inBulks(count, all =>
     own.queue.sendMany(all.map(value => ({ value, key: `customer-${sent++ % KEYS}` }))),
@@ -94,7 +94,7 @@ try {
     `\n${table(['', `ms beside ${values.few}`, `beside ${values.many}`, 'ratio'], [[`a key of ${values.jobs} jobs`, ...row]])}`,
   )
 
-  const probe = await dmq.newQueue('probe', { direct: true })
+  const probe = await dmq.newQueue('probe')
   const quiet = await latenciesOf(probe, pause(QUIET_MS))
   const purging = purgeWhole(dmq, queues[1]!)
   const beside = await latenciesOf(probe, purging)

@@ -1,4 +1,4 @@
-// The library of a checkout, in a process of its own. Arguments: the checkout, the URL of its storage node, and `plain` or `tracked`.
+// The library of a checkout, in a process of its own. Arguments: the checkout, and the URL of its storage node.
 // A handler ends only when the next job is stored, so nothing races.
 
 import { join } from 'node:path'
@@ -6,17 +6,14 @@ import { pathToFileURL } from 'node:url'
 import type * as library from '../../../src/clients/queue-library/index.ts'
 import { PAYLOAD } from '../queues/jobs.ts'
 
-const [checkout, urls, kind] = process.argv.slice(2) as [string, string, string]
+const [checkout, urls] = process.argv.slice(2) as [string, string]
 const orders = Reflect.get(globalThis, 'costOrders')
 let begun = Promise.withResolvers<void>()
 let ended = Promise.withResolvers<void>()
 
 async function start(): Promise<library.Queue<unknown>> {
   const { connect }: typeof library = await import(pathToFileURL(join(checkout, 'dist/queue/index.js')).href)
-  const queue = connect({ urls, timeoutMs: 900_000 }).queue(
-    'cost',
-    kind === 'tracked' ? { track: true } : undefined,
-  )
+  const queue = connect({ urls, timeoutMs: 900_000 }).queue('cost')
   await queue.send({ text: PAYLOAD })
   const handler = (): Promise<void> => {
     ended = Promise.withResolvers()

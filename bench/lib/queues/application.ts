@@ -8,7 +8,7 @@ export type Application = {
   readonly urls: string[]
   readonly queues: number
   readonly timeoutMs: number
-  readonly newQueues: { readonly direct?: true }
+  readonly newQueues: object
 }
 /** `refused`: the errors of its adds. `ran`: a worker of this process has run a job of this queue. */
 export type Report = 'loaded' | { readonly refused: string[] } | { readonly ran: string }

@@ -5,7 +5,7 @@ import type { NodeProcess } from '../../../test/harness/node-process.ts'
 import { freePorts } from '../../../test/harness/ports.ts'
 import { root } from '../../../test/harness/program.ts'
 import { until } from '../../../test/harness/until.ts'
-import { hasDirectQueues, releaseOf } from '../releases.ts'
+import { AS_TODAY, releaseOf } from '../releases.ts'
 import { type Group, LAST_SIGNAL, request, startDmq } from '../servers.ts'
 import type { BenchQueue, Value } from './jobs.ts'
 
@@ -23,8 +23,6 @@ export class DmqQueues {
   readonly #connection: Connection
   /** The built library, for other processes. */
   readonly #library: string
-  /** Rows that ask for no kind measure jobs on a topic, which every release has. */
-  readonly #onTopic: Settings
   #queues = 0
 
   /** `checkout`: another version of DMQ, which is built. Its own library is the client. `timeoutMs`: the longer it is, the longer the library waits for a silent node. */
@@ -40,13 +38,7 @@ export class DmqQueues {
     const library = join(checkout ?? root, 'dist/queue/index.js')
     const urls = nodes.storage.map(({ url }) => url)
     const client = checkout === undefined ? { connect } : await import(library)
-    return new DmqQueues(
-      nodes.group,
-      nodes.storage,
-      client.connect({ urls, timeoutMs }),
-      library,
-      hasDirectQueues(checkout ?? root) ? { direct: false } : {},
-    )
+    return new DmqQueues(nodes.group, nodes.storage, client.connect({ urls, timeoutMs }), library)
   }
 
   private constructor(
@@ -54,9 +46,7 @@ export class DmqQueues {
     storage: readonly NodeProcess[],
     connection: Connection,
     library: string,
-    onTopic: Settings,
   ) {
-    this.#onTopic = onTopic
     this.#library = library
     this.#group = group
     this.storage = storage
@@ -69,12 +59,12 @@ export class DmqQueues {
       name: `bench-${this.#queues++}`,
       partitions: 1,
       replicationFactor: this.storage.length,
-      ...this.#onTopic,
+      ...AS_TODAY,
       ...settings,
     }
     const url = `${await this.#metadataUrl()}/queues`
     await until('a queue', async () => [200, 201].includes((await request('POST', url, body)).status))
-    const queue = this.#connection.queue<Value>(body.name, settings.track ? { track: true } : {})
+    const queue = this.#connection.queue<Value>(body.name)
     let sent = 0
     return {
       name,
@@ -84,9 +74,7 @@ export class DmqQueues {
       send: value =>
         queue.send(value, { at: value.dueAt, key: keys === undefined ? value.tenant : `${sent++ % keys}` }),
       async work(concurrency, handle) {
-        // The library of 0.4 refuses this option, even without a value.
-        const options = { concurrency, ...(prefetch ? { prefetch } : {}) }
-        const worker = queue.work(({ value }) => handle(value), options)
+        const worker = queue.work(({ value }) => handle(value), { concurrency, prefetch })
         return () => worker.stop()
       },
     }

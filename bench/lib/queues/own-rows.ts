@@ -39,7 +39,13 @@ export async function finishJobs({ queue, work }: DmqQueue, count: number): Prom
   const done = Promise.withResolvers<void>()
   let handled = 0
   const stop = await work(1_000, () => ++handled === count && done.resolve())
-  await inBulks(count, values => queue.sendMany(values.map(value => ({ value }))))
+  let sent = 0
+  await inBulks(count, async values => {
+    // A backlog takes memory, so the sender keeps pace with the worker.
+    await untilSteadily('the worker keeps up', async () => sent - handled <= 10 * BULK)
+    await queue.sendMany(values.map(value => ({ value })))
+    sent += values.length
+  })
   await done.promise
   await stop()
 }
@@ -95,7 +101,7 @@ export async function pauseAfterKill(
   { queue, send, work }: DmqQueue,
   isSilent: boolean,
 ): Promise<Figures> {
-  const leader = await dmq.leaderOf(queue.name)
+  const leader = await dmq.leaderOf(scheduleNameOf(queue.name))
   const resumed = Promise.withResolvers<number>()
   // The round before may have left jobs.
   const after = crypto.randomUUID()

@@ -12,17 +12,11 @@ const DAY_MS = 86_400_000
 const FILL_MS = 3_600_000
 
 /** Resolves with the URL of a new queue that has so many jobs in this state. */
-export async function queueIn(
-  dmq: DmqQueues,
-  phase: FilledPhase,
-  track: boolean,
-  count: number,
-): Promise<string> {
+export async function queueIn(dmq: DmqQueues, phase: FilledPhase, count: number): Promise<string> {
   const own: DmqQueue = await dmq.newQueue(phase, {
     attempts: phase === 'dead' ? 1 : 2,
     backoff: 'fixed',
     backoffMs: DAY_MS,
-    ...(track && { track, historyMax: count }),
   })
   const { queue } = own
   const url = `${dmq.storage[0]!.url}/api/v1/storage/queues/${queue.name}`

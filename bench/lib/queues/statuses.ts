@@ -5,8 +5,8 @@ import { inBulks, residentMiB } from './own-rows.ts'
 
 const LOOK_UPS = 2_000
 
-/** Each job is its own id, and has one of so many `keys`, if any. Half of them have a priority, and wait in the schedule; the others wait in the topic. */
-export async function fillTracked({ queue }: DmqQueue, count: number, keys = 0): Promise<void> {
+/** Each job is its own id, and has one of so many `keys`, if any. Half of them have a priority. */
+export async function fillStatuses({ queue }: DmqQueue, count: number, keys = 0): Promise<void> {
   let n = 0
   await inBulks(count, values =>
     queue.sendMany(
@@ -30,7 +30,7 @@ export async function lookUpCost({ queue }: DmqQueue, count: number): Promise<Fi
 }
 
 /** Kills the leader of the schedule, and measures until its successor answers. That has the log already, so it grows by the statuses. */
-export async function loadTracked(dmq: DmqQueues, { queue }: DmqQueue): Promise<Figures> {
+export async function loadStatuses(dmq: DmqQueues, { queue }: DmqQueue): Promise<Figures> {
   const topic = scheduleNameOf(queue.name)
   const leader = await dmq.leaderOf(topic)
   const others = dmq.storage.filter(node => node !== leader)
