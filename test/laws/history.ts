@@ -27,8 +27,6 @@ export type Job = {
   /** Null: those of its queue. */
   readonly attempts: number | null
   readonly isDelayed: boolean
-  /** True: it has an option that gives it a status in any queue. */
-  readonly asksForStatus: boolean
   /** True: its status is to go when it has finished. */
   readonly keepsNothing: boolean
   readonly parent: string | null
@@ -173,8 +171,7 @@ export type Details = {
   readonly explained: { readonly codes: readonly string[]; readonly text: string }
   /** The unfinished jobs that a purge would drop. */
   readonly purgePreview: number
-  /** Null: the queue lists no keys. */
-  readonly keys: readonly (string | null)[] | null
+  readonly keys: readonly (string | null)[]
   readonly crons: readonly { readonly name: string; readonly dueAt: number; readonly outcome: string }[]
 }
 

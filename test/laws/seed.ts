@@ -20,7 +20,7 @@ import { LawIsBroken, Stage } from './run/stage.ts'
 import type { Steps } from './run/step.ts'
 import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
-import { drawWorld, HOUR_MS, hasContest, staysDirect, type World, worldText } from './world.ts'
+import { drawWorld, HOUR_MS, hasContest, type World, worldText } from './world.ts'
 
 export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS }
 
@@ -114,7 +114,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
   await scene
     .connection()
     .createQueue('main', { rate: '', maxRunning: 0, ratePerKey: '', maxJobsPerKey: 0, deadHoldsKey: false })
-  for (const { key } of staysDirect(world) ? await queue.keys({ by: 'settings' }) : [])
+  for (const { key } of await queue.keys({ by: 'settings' }))
     await stage.ask('Queue.setKey', () => queue.setKey(key!, { isPaused: false, resets: true }))
 
   let progressAt = performance.now()

@@ -36,7 +36,6 @@ export type WorkerPlan = {
 }
 
 export type World = {
-  readonly kind: 'direct' | 'plain' | 'tracked'
   /** The library that creates the queues, and those that send. */
   readonly owner: Library
   readonly senders: readonly Library[]
@@ -70,7 +69,6 @@ const FEATURES = {
   oddResults: 0.2,
   noHistory: 0.12,
   backlogs: 0.5,
-  switches: 0.12,
   tracing: 0.15,
 }
 export type Feature = keyof typeof FEATURES | 'teams'
@@ -80,24 +78,19 @@ const ODD_KEYS = ['', 'k'.repeat(1_200), 'ü "/?&=']
 
 export function drawWorld(chance: Chance): World {
   const room = chance.happens(0.035) ? chance.between(1_500, 6_000) : null
-  const kind = room !== null || chance.happens(0.75) ? 'direct' : chance.pick(['plain', 'tracked'] as const)
-  const isDirect = kind === 'direct'
   const libraries: Library[] =
-    kind === 'plain' || room !== null || chance.happens(0.6)
+    room !== null || chance.happens(0.6)
       ? ['dmq-queue']
       : chance.pick([['bullmq'], ['bullmq', 'dmq-queue'], ['dmq-queue', 'bullmq']])
   const owner = libraries[0]!
   const keys = chance.happens(0.7) ? drawKeys(chance, libraries) : []
-  const settings = drawSettings(chance, { isDirect, owner, hasKeys: keys.length > 0, isFull: room !== null })
+  const settings = drawSettings(chance, { owner, hasKeys: keys.length > 0, isFull: room !== null })
 
   const has = Object.fromEntries(
     Object.entries(FEATURES).map(([name, probability]) => [name, chance.happens(probability)]),
   ) as Record<Feature, boolean>
-  const isByKey = settings.order !== undefined || settings.maxRunningPerKey !== undefined
-  has.flows = room !== null || (has.flows && isDirect)
-  has.priorities &&= settings.order === undefined && (isDirect || !isByKey)
-  has.switches &&= !isDirect && !isByKey
-  has.noHistory &&= kind !== 'plain'
+  has.flows = room !== null || has.flows
+  has.priorities &&= settings.order === undefined
   has.permissions &&= room === null
 
   const workers = Array.from({ length: chance.between(1, 3) }, (): WorkerPlan => {
@@ -113,8 +106,8 @@ export function drawWorld(chance: Chance): World {
   workers.push({ library: chance.pick(libraries), queues: ['side'], concurrency: 4, prefetch: 0 })
   const weight = settings.fair && chance.happens(0.5) ? chance.pick([5, 10]) : 1
   const brokers = room === null && chance.happens(0.08) ? 3 : 1
-  has.teams = chance.happens(0.35) && isDirect && room === null
-  return { kind, owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
+  has.teams = chance.happens(0.35) && room === null
+  return { owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 
 function drawKeys(chance: Chance, libraries: readonly Library[]): string[] {
@@ -123,22 +116,21 @@ function drawKeys(chance: Chance, libraries: readonly Library[]): string[] {
   return !libraries.includes('bullmq') && chance.happens(0.15) ? [...keys, chance.pick(ODD_KEYS)] : keys
 }
 
-type Frame = { isDirect: boolean; owner: Library; hasKeys: boolean; isFull: boolean }
+type Frame = { owner: Library; hasKeys: boolean; isFull: boolean }
 
 /** A rate is either too high to matter, or so low that only a leap of the clock lets jobs pass. */
-function drawSettings(chance: Chance, { isDirect, owner, hasKeys, isFull }: Frame): Settings {
+function drawSettings(chance: Chance, { owner, hasKeys, isFull }: Frame): Settings {
   const maybe = <T extends object>(probability: number, draw: () => T): T | undefined =>
     !isFull && chance.happens(probability) ? draw() : undefined
   const byKey = (probability: number): number => (hasKeys ? probability : 0)
-  const byDirectKey = (probability: number): number => (isDirect ? byKey(probability) : 0)
   const limits = {
     ...maybe(0.08, () => ({ rate: chance.pick(['1000/s', '600/1h']) })),
     ...maybe(0.1, () => ({ maxRunning: chance.between(1, 4) })),
     ...(maybe(byKey(0.3), () => ({ order: 'key' as const })) ??
       maybe(byKey(0.2), () => ({ maxRunningPerKey: chance.between(1, 3) }))),
-    ...maybe(byDirectKey(0.35), () => ({ fair: true as const })),
-    ...maybe(byDirectKey(0.2), () => ({ ratePerKey: chance.pick(['100/s', '300/s', '60/1h']) })),
-    ...maybe(byDirectKey(0.2), () => ({ maxJobsPerKey: chance.pick([3, 10, 40]) })),
+    ...maybe(byKey(0.35), () => ({ fair: true as const })),
+    ...maybe(byKey(0.2), () => ({ ratePerKey: chance.pick(['100/s', '300/s', '60/1h']) })),
+    ...maybe(byKey(0.2), () => ({ maxJobsPerKey: chance.pick([3, 10, 40]) })),
   }
   return {
     partitions: limits.rate || limits.maxRunning || owner === 'bullmq' ? 1 : chance.pick([1, 1, 3]),
@@ -149,13 +141,9 @@ function drawSettings(chance: Chance, { isDirect, owner, hasKeys, isFull }: Fram
   }
 }
 
-export function needsDirect({ fair, ratePerKey, maxJobsPerKey }: Settings): boolean {
+/** True if the queue keeps count of each key. */
+export function listsKeys({ fair, ratePerKey, maxJobsPerKey }: Settings): boolean {
   return (fair ?? ratePerKey ?? maxJobsPerKey) !== undefined
-}
-
-/** True if the queue `main` is direct from the start to the end. */
-export function staysDirect({ kind }: World): boolean {
-  return kind === 'direct'
 }
 
 /** True if the seed begins with a contest of keys: one has a weight, and no limit decides among them. */

@@ -2,7 +2,6 @@
 
 import type { Standstill } from '../history.ts'
 import { type Act, type Job, type Tick, UNFINISHED } from '../history.ts'
-import { staysDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -11,11 +10,10 @@ export const DEAD: Law = {
   clauses: { deadJobStays, redriveRunsAll },
 }
 
-/** `keepFailed` and `removeOnFail` still apply. A cancelled job goes with the history, and on a topic each status does. */
+/** `keepFailed` and `removeOnFail` still apply. A cancelled job goes with the history. */
 function mayBeDropped(facts: Facts, job: Job): boolean {
   const { world, outlastsHistory } = facts
   const isTrimmed = outlastsHistory || world.settings.historyMax !== undefined
-  if (!staysDirect(world)) return isTrimmed || job.keepsNothing || job.isIdShared
   return job.keepsNothing || (isTrimmed && facts.removalsOf(job).some(({ effect }) => effect === 'cancel'))
 }
 
@@ -44,7 +42,7 @@ function mayBeCancelled(facts: Facts, job: Job, by: Tick): boolean {
   return facts.cancelOf(job, by) !== undefined || facts.retriesOf(job).some(mayLeaveIt)
 }
 
-/** A unique job that has an id refuses the retry of the dead ones with it. On a topic any job does. */
+/** A unique job that has an id refuses the retry of the dead ones with it. */
 function isTaken({ views }: Standstill, queue: string, id: string | null): boolean {
   return views[queue]!.jobs.some(one => one.id === id && UNFINISHED.some(state => state === one.state))
 }
@@ -74,12 +72,7 @@ function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
     const isWhole = (key ?? lot) === undefined && facts.world.settings.historyMax === undefined
     const { jobs } = after.views[act.queue]!
     const runsOfCron = isWhole
-      ? jobs.filter(
-          one =>
-            one.state === 'dead' &&
-            facts.job(one.name) === undefined &&
-            (staysDirect(facts.world) || !isTaken(after, act.queue, one.id)),
-        )
+      ? jobs.filter(one => one.state === 'dead' && facts.job(one.name) === undefined)
       : []
     yield left.length + runsOfCron.length === 0 ||
       breach(

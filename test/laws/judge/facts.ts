@@ -16,11 +16,11 @@ import {
   type Tick,
   UNFINISHED,
 } from '../history.ts'
-import { QUEUES, staysDirect, type World } from '../world.ts'
+import { QUEUES, type World } from '../world.ts'
 
 export const NEVER = Number.POSITIVE_INFINITY
 
-/** For so long a queue keeps finished jobs and dead letters, less the time that a seed may really take. */
+/** For so long a queue keeps finished jobs, less the time that a seed may really take. */
 const HISTORY_MS = (7 * 24 - 1) * 3_600_000
 
 /** A queue reads no events while so many of them wait as jobs. */
@@ -161,9 +161,9 @@ export class Facts {
 
   /** True if it has a status for as long as it is unfinished, and afterwards. */
   keepsStatus(job: Job): boolean {
-    const { kind, has, settings, room } = this.world
+    const { settings, room } = this.world
     const isTrimmed = job.keepsNothing || job.isIdShared || settings.historyMax !== undefined || room !== null
-    return !isTrimmed && !this.outlastsHistory && (job.asksForStatus || (kind !== 'plain' && !has.switches))
+    return !isTrimmed && !this.outlastsHistory
   }
 
   haveLocksEnded(from: Tick, to: Tick): boolean {
@@ -252,8 +252,8 @@ export class Facts {
   mayBeRemoved(job: Job, by: Tick, from: Tick = 0): boolean {
     const own = this.sendOf(job)
     const isRival = (other: Sent): boolean => other !== own && other.asked < by && other.heard > own.asked
-    // In a direct queue a later job replaces only one that is delayed, and erases no dead one.
-    const mayBeReplaced = job.isIdShared && (!staysDirect(this.world) || job.isDelayed)
+    // A later job replaces only one that is delayed, and erases no dead one.
+    const mayBeReplaced = job.isIdShared && job.isDelayed
     if (mayBeReplaced && this.#byId.get(`${job.queue} ${job.id}`)!.some(isRival)) return true
     return this.removalsOf(job).some(act => act.asked < by && act.heard > from)
   }

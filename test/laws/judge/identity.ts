@@ -2,7 +2,6 @@
 // `runId`, its key and its own settings.
 
 import type { Job, Standstill } from '../history.ts'
-import { staysDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -30,25 +29,11 @@ function* noJobIsLost(facts: Facts): Iterable<true | Breach> {
 
 function mayBeGone(facts: Facts, job: Job, { at }: Standstill): boolean {
   if (facts.mayBeRemoved(job, at)) return true
-  if (staysDirect(facts.world)) {
-    const mayBeCancelled = facts.removalsOf(job).some(({ effect }) => effect === 'cancel')
-    const mayDropIfDead = job.keepsNothing || mayBeCancelled
-    return (
-      !facts.keepsStatus(job) &&
-      (facts.mayHaveSucceeded(job, at) || (mayDropIfDead && facts.mayHaveDied(job, at)))
-    )
-  }
-  // On a topic, a dead job that has lost its status still has its dead letter. BullMQ's have none.
-  const mayLackLetter =
-    facts.outlastsHistory ||
-    job.keepsNothing ||
-    job.isIdShared ||
-    job.parent !== null ||
-    facts.runsOf(job).some(({ library }) => library === 'bullmq') ||
-    facts.childrenOf(job).length > 0
+  const mayBeCancelled = facts.removalsOf(job).some(({ effect }) => effect === 'cancel')
+  const mayDropIfDead = job.keepsNothing || mayBeCancelled
   return (
     !facts.keepsStatus(job) &&
-    (facts.mayHaveSucceeded(job, at) || (mayLackLetter && facts.mayHaveDied(job, at)))
+    (facts.mayHaveSucceeded(job, at) || (mayDropIfDead && facts.mayHaveDied(job, at)))
   )
 }
 
@@ -86,11 +71,8 @@ function* settingsStay(facts: Facts): Iterable<true | Breach> {
     }
     const last = facts.standstills.findLast(one => facts.isUnfinishedAt(one, job))
     const listed = last && facts.listedAt(last, job)
-    // On a topic, a redrive of a job that is no longer kept reopens its record, which gets its status when it begins.
-    const isReopened =
-      listed?.priority === null && !facts.keepsStatus(job) && facts.mayBeRetried(job, 0, last!.at)
     if (listed !== undefined && !isMoved(job))
-      yield (listed.key === job.key && (isReopened || (listed.priority ?? 0) === job.priority)) ||
+      yield (listed.key === job.key && listed.priority === job.priority) ||
         breach(
           `${job.name} is listed with the key ${listed.key} and the priority ${listed.priority}`,
           [job],

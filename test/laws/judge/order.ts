@@ -3,7 +3,6 @@
 
 import type { Job, Sent } from '../history.ts'
 import { LIFTED } from '../history.ts'
-import { staysDirect } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
@@ -15,12 +14,11 @@ export const ORDER: Law = {
 
 /** Returns the jobs of the queue `main` whose places follow from their sends alone, in that order. */
 function inOrder(facts: Facts): Job[] {
-  const { world, acts } = facts
+  const { acts } = facts
   const isMoved = (job: Job): boolean =>
     acts.some(act => (act.effect === 'retry' || act.effect === 'move') && facts.mayMatch(act, job))
   return facts.jobs.filter(job => {
-    const { queue, way, isDelayed, isIdChosen, isIdShared, asksForStatus, parent } = job
-    const passesSchedule = world.kind !== 'direct' && isIdChosen && !asksForStatus
+    const { queue, way, isDelayed, isIdShared, parent } = job
     const isInFlow = parent !== null || facts.childrenOf(job).length > 0
     return (
       queue === 'main' &&
@@ -28,7 +26,6 @@ function inOrder(facts: Facts): Job[] {
       way !== 'replay' &&
       !isDelayed &&
       !isIdShared &&
-      !passesSchedule &&
       !isInFlow &&
       !isMoved(job)
     )
@@ -36,39 +33,28 @@ function inOrder(facts: Facts): Job[] {
 }
 
 function* keyRunsInOrder(facts: Facts): Iterable<true | Breach> {
-  const { settings, kind } = facts.world
+  const { settings } = facts.world
   if (settings.order === undefined) return
   const keyed = inOrder(facts).filter(({ key }) => key !== null)
   for (const jobs of Map.groupBy(keyed, ({ key }) => key).values()) {
-    /** Of the jobs so far, the one with the latest begin: among all, and among those without a status. */
-    let latest: { readonly job: Job; readonly begun: number } | undefined
-    let latestPlain: typeof latest
+    /** Of the jobs so far, the one with the latest begin. */
+    let earlier: { readonly job: Job; readonly begun: number } | undefined
     for (const job of jobs) {
       const runs = facts.runsOf(job)
       if (runs.length === 0) continue
-      // On a topic, a job with a status is acknowledged before its record is written.
-      const isPlain = kind !== 'direct' && !job.asksForStatus
-      const earlier = isPlain ? latestPlain : latest
       // A worker whose lock has ended may still begin its job.
       if (earlier !== undefined && !facts.haveLocksEnded(facts.sendOf(earlier.job).asked, earlier.begun))
         yield earlier.begun < runs[0]!.begun ||
           breach(`${job.name} has overtaken ${earlier.job.name}`, [job, earlier.job])
-      const own = { job, begun: runs.at(-1)!.begun }
-      // A worker may begin a removed job that it was given. Only a direct queue keeps the slot of its key meanwhile.
-      if (
-        !staysDirect(facts.world) &&
-        facts.mayBeRemoved(job, own.begun, facts.standstillBefore(own.begun)?.at)
-      )
-        continue
-      if (own.begun > (latest?.begun ?? 0)) latest = own
-      if (isPlain && own.begun > (latestPlain?.begun ?? 0)) latestPlain = own
+      const { begun } = runs.at(-1)!
+      if (begun > (earlier?.begun ?? 0)) earlier = { job, begun }
     }
   }
 }
 
 function* deadJobHoldsItsKey(facts: Facts): Iterable<true | Breach> {
   const { world, standstills, acts } = facts
-  if (world.settings.order === undefined || !staysDirect(world)) return
+  if (world.settings.order === undefined) return
   const freedAt = acts.find(({ call }) => call === LIFTED)?.asked ?? NEVER
   for (const [i, after] of standstills.entries()) {
     const before = standstills[i - 1]
@@ -115,7 +101,6 @@ function* refusalEndsItsKey({ world, sends }: Facts): Iterable<true | Breach> {
 }
 
 function* waitingJobsKeepTheirPlaces(facts: Facts): Iterable<true | Breach> {
-  if (!staysDirect(facts.world)) return
   const jobs = inOrder(facts).filter(({ way }) => way !== 'record')
   const placeOf = new Map(jobs.map((job, i) => [job.name, i]))
   for (const standstill of facts.standstills) {

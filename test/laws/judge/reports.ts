@@ -135,15 +135,8 @@ function* countOfRetryIsTrue(facts: Facts): Iterable<true | Breach> {
   for (const act of bulksOf(facts, 'retry')) {
     const around = facts.around(act)
     if (around === null || act.count === undefined || flows || cron || sharedIds) continue
-    // The late dead letter of a completed job is dropped, or its record is reopened and passed over. Law 3 judges that it is listed twice.
-    const completed = new Set(
-      around[0].views[act.queue]!.jobs.filter(one => one.state === 'completed').map(one => one.name),
-    )
-    const late = around[0].views[act.queue]!.jobs.filter(
-      one => one.state === 'dead' && completed.has(one.name),
-    )
-    const moved = changedBy(facts, around).filter(({ name }) => !late.some(one => one.name === name))
-    yield (act.count >= moved.length && act.count <= moved.length + late.length) ||
+    const moved = changedBy(facts, around)
+    yield act.count === moved.length ||
       breach(
         `${act.call} has reported ${act.count} jobs, and has retried ${moved.length}`,
         moved,
@@ -157,13 +150,7 @@ function changedBy(facts: Facts, [before, after]: readonly [Standstill, Standsti
   return facts.listableJobs.filter(job => {
     const was = facts.listedAt(before, job)
     const now = facts.listedAt(after, job)
-    // A job that BullMQ has failed has no dead letter, and goes when the history of its queue is trimmed.
-    const isDeadTrimmed =
-      facts.world.settings.historyMax !== undefined &&
-      was?.state === 'dead' &&
-      now === undefined &&
-      facts.runsOf(job).at(-1)?.library === 'bullmq'
-    const isTrimmed = isDeadTrimmed || (!facts.keepsStatus(job) && was?.state === 'completed')
+    const isTrimmed = !facts.keepsStatus(job) && was?.state === 'completed'
     // Whatever frees room on a full node lets in the children that have waited for it.
     const hasGotRoom = was === undefined && facts.mayWaitForRoom(job, before)
     return !isTrimmed && !hasGotRoom && stateOf(was) !== stateOf(now)
@@ -220,8 +207,6 @@ function* refusalChangesNothing(facts: Facts): Iterable<true | Breach> {
   for (const act of facts.acts) {
     const around = facts.around(act)
     if (around === null || act.refusal === undefined) continue
-    // It says how far it has come.
-    if (lacksRoom(facts, act) && /^[1-9]/.test(act.refusal.message)) continue
     const changed = changedBy(facts, around).filter(
       job => facts.keepsStatus(job) || facts.isUnfinishedAt(around[0], job),
     )
@@ -230,18 +215,12 @@ function* refusalChangesNothing(facts: Facts): Iterable<true | Breach> {
   }
 }
 
-/** A dead job whose status has given way needs a new one for its retry. */
-function lacksRoom({ world }: Facts, { effect, refusal }: Act): boolean {
-  return world.room !== null && effect === 'retry' && refusal?.message.includes('has no room for') === true
-}
-
 function* refusalHasItsCause(facts: Facts): Iterable<true | Breach> {
   const { world, acts, sends, runs } = facts
   for (const act of acts) {
     const { refusal, mustFail, mayFailWith = [] } = act
     if (refusal !== undefined || mustFail)
       yield (refusal !== undefined && mayFailWith.includes(refusal.code)) ||
-        lacksRoom(facts, act) ||
         breach(`${act.call} was ${refusal ? 'refused without a cause' : 'not refused'}`, [], act)
   }
   const hasCap = world.settings.maxJobsPerKey !== undefined || acts.some(({ effect }) => effect === 'limit')

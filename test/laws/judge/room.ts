@@ -18,8 +18,7 @@ function* shareHolds({ world: { room }, standstills }: Facts): Iterable<true | B
   if (room === null) return
   for (const standstill of standstills) {
     const { jobs, links } = standstill.views.main!
-    // A dead job may be only a dead letter, which takes no memory.
-    const taken = jobs.filter(({ state }) => state !== 'dead').length + links
+    const taken = jobs.length + links
     yield taken <= room + BEYOND_SHARE ||
       breach(`main has ${taken} jobs and links, and had room for ${room}`, [], standstill)
   }

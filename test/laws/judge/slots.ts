@@ -1,7 +1,7 @@
 // No more jobs run at a time than the limits allow, and in a fair queue keys share the slots by their weights.
 
 import type { Run } from '../history.ts'
-import { hasContest, staysDirect } from '../world.ts'
+import { hasContest } from '../world.ts'
 import { type Facts, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -12,10 +12,9 @@ export const SLOTS: Law = {
 
 function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   const { maxRunning, maxRunningPerKey, order } = facts.world.settings
-  // A handler that goes on without its lock does not count, and a purge of a topic forgets which jobs run. BullMQ's
-  // `obliterate` lifts the limit, as on Redis.
+  // A handler that goes on without its lock does not count. BullMQ's `obliterate` lifts the limit, as on Redis.
   const isOver = ({ effect, call }: (typeof facts.acts)[number]): boolean =>
-    effect === 'limit' || call.endsWith('obliterate') || (effect === 'remove' && !staysDirect(facts.world))
+    effect === 'limit' || call.endsWith('obliterate')
   const until = Math.min(
     facts.acts.find(isOver)?.asked ?? NEVER,
     facts.leaps.find(({ endsLocks }) => endsLocks)?.at ?? NEVER,
@@ -25,7 +24,6 @@ function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   )
   if (maxRunning !== undefined) yield* atMost(facts, maxRunning, runs)
   const perKey = order === undefined ? maxRunningPerKey : 1
-  // On a topic the limit holds in each partition, and a key has one.
   if (perKey !== undefined)
     for (const [key, own] of Map.groupBy(runs, ({ job }) => facts.job(job)!.key))
       if (key !== null) yield* atMost(facts, perKey, own)

@@ -2,7 +2,7 @@
 // time for which a limit has really held a job.
 
 import type { Details, Listed, Standstill } from '../history.ts'
-import { CLOCK_OFF_MS, HOUR_MS, needsDirect } from '../world.ts'
+import { HOUR_MS, listsKeys } from '../world.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
 
@@ -35,15 +35,9 @@ function* explanationNamesAJob(facts: Facts): Iterable<true | Breach> {
   for (const [standstill, jobs, { explained }] of closeLooks(facts)) {
     const due = jobs.filter(isDue)
     if (due.length > 0)
-      yield due.some(({ id }) => [`"${id}"`, nameOf(id)].some(name => explained.text.includes(name))) ||
+      yield due.some(({ id }) => explained.text.includes(`"${id}"`)) ||
         breach(`${due.length} jobs wait, and none is named: ${explained.text}`, [], standstill)
   }
-}
-
-/** A record without an id of its own is named by its position. */
-function nameOf(id: string | null): string {
-  const [, partition, offset] = /^(\d+)-(\d+)$/.exec(id ?? '') ?? []
-  return offset === undefined ? `"${id}"` : `offset ${offset} of main-${partition}`
 }
 
 function* explanationHasTheCause(facts: Facts): Iterable<true | Breach> {
@@ -80,18 +74,11 @@ function isCancelled(facts: Facts, { name, id }: Listed, { at }: Standstill): bo
 }
 
 function* everyKeyIsListed(facts: Facts): Iterable<true | Breach> {
-  if (!needsDirect(facts.world.settings)) return
+  if (!listsKeys(facts.world.settings)) return
   for (const [standstill, jobs, { keys }] of closeLooks(facts)) {
-    // The key of a record counts once the queue has taken that in.
-    const own = jobs.filter(
-      one =>
-        isDue(one) &&
-        one.key !== null &&
-        facts.job(one.name)?.asksForStatus !== undefined &&
-        one.priority !== null,
-    )
+    const own = jobs.filter(one => isDue(one) && one.key !== null && facts.job(one.name) !== undefined)
     for (const [key, [first]] of Map.groupBy(own, one => one.key))
-      yield keys?.includes(key) ||
+      yield keys.includes(key) ||
         breach(
           `the key ${key?.slice(0, 20)} has unfinished jobs, and is in no list of keys`,
           [facts.job(first!.name)!],
@@ -161,12 +148,7 @@ function waitedMsAt(facts: Facts, standstill: Standstill, isWaiting: (listed: Li
       settings.ratePerKey === undefined
         ? 0
         : 1.25 * (starts + earlier.length * 4) * intervalMsOf(settings.ratePerKey)
-    // An event that was still in the topic has only its timestamp to tell a direct queue how long it was there.
-    const isEvent =
-      has.clocksOff &&
-      facts.listedAt(first, job)!.priority === null &&
-      facts.listedAt(standstill, job)!.priority !== null
-    return standstill.since - first.time - heldMs - (isEvent ? CLOCK_OFF_MS : 0)
+    return standstill.since - first.time - heldMs
   })
   return waits.reduce((a, b) => Math.max(a, b), 0)
 }

@@ -3,7 +3,7 @@
 import type { PurgeOptions } from '../../../src/clients/queue-library/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { type Intent, type Job, type Report, type Scope, STATES, type State, UNFINISHED } from '../history.ts'
-import { staysDirect, type World } from '../world.ts'
+import type { World } from '../world.ts'
 import { DELAY_MS, LOTS } from './drafts.ts'
 import type { User } from './scene.ts'
 import type { Stage } from './stage.ts'
@@ -231,9 +231,7 @@ const PURGED = [
 ] as const
 
 export function redrive({ scene }: Stage, queue: string, ...flags: string[]): Promise<Report> {
-  return scene
-    .dmq('queue', 'redrive', queue, ...flags)
-    .then(({ reopened, appended }) => ({ count: reopened + appended }))
+  return scene.dmq('queue', 'redrive', queue, ...flags).then(({ reopened }) => ({ count: reopened }))
 }
 
 function ofBullmqQueue(
@@ -394,7 +392,7 @@ function limit(weight: Step['weight'], run: (stage: Stage, chance: Chance) => Pr
   }
 }
 
-const hasKeys = (world: World): boolean => staysDirect(world) && world.keys.length > 0
+const hasKeys = (world: World): boolean => world.keys.length > 0
 
 const SETTINGS: Steps = {
   'Queue.pause + Queue.resume': limit(
@@ -454,11 +452,11 @@ const SETTINGS: Steps = {
       ),
   ),
   'dmq queue create': {
-    weight: ({ has }) => (has.switches ? 1.5 : 0.4),
+    weight: () => 0.4,
     run(stage, chance, call) {
-      const { has, owner } = stage.scene.world
+      const { owner } = stage.scene.world
       // A queue of BullMQ has these only as its limit of crashes.
-      const flags = has.switches ? ['--direct'] : owner === 'bullmq' ? ['--attempts', '50'] : ['--lock', '1h']
+      const flags = owner === 'bullmq' ? ['--attempts', '50'] : ['--lock', '1h']
       return stage.act(chance, () => [
         { call, queue: 'main', effect: 'none', scope: {} },
         () => stage.scene.dmq('queue', 'create', 'main', ...flags).then(() => ({})),

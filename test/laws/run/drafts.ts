@@ -52,13 +52,13 @@ export class Drafts {
   }
 
   draw(chance: Chance, frame: Frame, name = `j${++this.#count}`, parent: Job | null = null): Draft {
-    const { has, keys, kind, settings } = this.#world
+    const { has, keys } = this.#world
     const { queue, way, fanOut = [], isBare = false } = frame
     const isRecord = way === 'record' || way === 'cron'
     const happens = (feature: boolean, probability: number): boolean =>
       feature && !isBare && !isRecord && chance.happens(probability)
     const isAlone = parent === null && fanOut.length === 0
-    const hasOptions = way !== 'command' && kind !== 'plain'
+    const hasOptions = way !== 'command'
     const hasOwnKey = parent === null || chance.happens(0.3)
     const drawnKey = keys.length === 0 || chance.happens(0.1) ? null : chance.pick(keys)
     const key =
@@ -66,12 +66,7 @@ export class Drafts {
     const isIdShared = happens(has.sharedIds && isAlone, 0.4)
     const isIdChosen =
       isIdShared || parent !== null || fanOut.length > 0 || way === 'command' || happens(true, 0.3)
-    // On a topic, a job that waits for its key can have no more attempts than its queue.
-    const attemptsMax = kind === 'direct' ? 3 : Math.min(3, settings.attempts)
-    const attempts =
-      way === 'bullmq' || happens(way !== 'command', hasOptions ? 0.25 : 0.05)
-        ? chance.between(1, attemptsMax)
-        : null
+    const attempts = way === 'bullmq' || happens(hasOptions, 0.25) ? chance.between(1, 3) : null
     const priority = happens(has.priorities && hasOptions, 0.5) ? chance.between(1, 3) : 0
     const keepsNothing = happens(has.noHistory && hasOptions && isAlone, 0.5)
     const job: Job = {
@@ -86,7 +81,6 @@ export class Drafts {
       priority,
       attempts,
       isDelayed: happens(has.delays, 0.25),
-      asksForStatus: attempts !== null || priority > 0 || keepsNothing,
       keepsNothing,
       parent: parent?.name ?? null,
       ifFailed:

@@ -1,7 +1,7 @@
 // What an operator looks at while workers run, the advice that it follows, and what happens beside it.
 
 import { type Scope, UNFINISHED } from '../history.ts'
-import { HOUR_MS, QUEUES, staysDirect } from '../world.ts'
+import { HOUR_MS, QUEUES } from '../world.ts'
 import { redrive, targetOf } from './changes.ts'
 import { DELAY_MS } from './drafts.ts'
 import type { Stage } from './stage.ts'
@@ -89,7 +89,7 @@ export const LOOKS: Steps = {
     },
   ),
   'Queue.log + Queue.result + Queue.events + dmq job log + dmq job events': lookup(
-    world => staysDirect(world) && 0.5,
+    () => 0.5,
     async ({ scene }, queue, id) => {
       const own = scene.queue(queue)
       const signal = AbortSignal.timeout(1)
@@ -107,7 +107,7 @@ export const LOOKS: Steps = {
     ({ scene }, queue, id) => Promise.all([scene.queue(queue).flow(id), scene.queue(queue).children(id)]),
   ),
   'Queue.key + Queue.keys': lookup(
-    world => staysDirect(world) && 0.6,
+    () => 0.6,
     ({ scene }, queue, _, key) => Promise.all([scene.queue(queue).key(key), scene.queue(queue).keys()]),
   ),
   'Queue.repeats + dmq queue list + dmq queue describe + dmq queue delete': lookup(

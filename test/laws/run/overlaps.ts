@@ -1,7 +1,6 @@
 // Calls that overlap, ids that come again, and parts of a queue that are deleted under it.
 
 import type { Report } from '../history.ts'
-import { staysDirect } from '../world.ts'
 import { redrive } from './changes.ts'
 import type { Deed, Draft } from './drafts.ts'
 import { sendEach } from './sends.ts'
@@ -15,8 +14,7 @@ const SENDERS = 4
 /** Lets many jobs die, and changes all dead jobs while their ids are sent again. */
 function whileIdsComeAgain(effect: 'remove' | 'retry', change: (stage: Stage) => Promise<Report>): Step {
   return {
-    weight: world =>
-      staysDirect(world) && hasOwnSender(world) && world.has.sharedIds && world.room === null && 4,
+    weight: world => hasOwnSender(world) && world.has.sharedIds && world.room === null && 4,
     async run(stage, chance, call) {
       const draftsOf = (deeds: Deed[]): Draft[] =>
         Array.from({ length: IDS }, (_, i) => {
@@ -55,7 +53,7 @@ export const OVERLAPS: Steps = {
   ),
   'dmq queue redrive while ids are sent again': whileIdsComeAgain('retry', stage => redrive(stage, 'main')),
   'the dead letters are deleted': {
-    weight: world => staysDirect(world) && world.has.failures && !world.has.records && 0.7,
+    weight: world => world.has.failures && !world.has.records && 0.7,
     run: (stage, chance, call) =>
       stage.act(chance, () => [
         { call, queue: 'main', effect: 'none', scope: {} },

@@ -6,7 +6,7 @@ import { type Connection, connect, type Queue } from '../../../src/clients/queue
 import { type Cluster, startCluster } from '../../../src/testing/index.ts'
 import { runCommand } from '../../harness/cli.ts'
 import type { Event, Job, Refusal, Tick } from '../history.ts'
-import { HOUR_MS, QUEUES, staysDirect, type World } from '../world.ts'
+import { HOUR_MS, QUEUES, type World } from '../world.ts'
 
 /** The queue of a second team, which sends little and has no worker. */
 export const NEIGHBOUR = 'other'
@@ -21,7 +21,7 @@ export type Value = { readonly job: string; readonly lot: string }
 const USERS = {
   /** It manages one queue of the flows, and not the other. */
   clerk: { manage: ['main'] },
-  /** Its jobs go through the topic. */
+  /** It may only write events. */
   producer: { produce: ['main'] },
 }
 export type User = keyof typeof USERS | 'admin'
@@ -34,7 +34,7 @@ export class Scene {
   readonly events: Event[] = []
   /** All that were sent, by their names. */
   readonly jobs = new Map<string, Job>()
-  /** Delayed jobs that only fill the node. They are in no history. */
+  /** What the counts of `main` have of the records that only fill the node. Those are in no history. */
   ballast = 0
   readonly #connections = new Map<string, Connection>()
   readonly #ofBullmq = new Map<string, bullmq.Queue | bullmq.FlowProducer>()
@@ -66,10 +66,7 @@ export class Scene {
   private constructor(world: World, cluster: Cluster) {
     this.world = world
     this.cluster = cluster
-    this.#backend = dmqBackend({
-      ...this.#optionsOf('admin'),
-      newQueues: { direct: staysDirect(world) },
-    }) as never
+    this.#backend = dmqBackend(this.#optionsOf('admin')) as never
   }
 
   tick(): Tick {
@@ -162,11 +159,9 @@ export class Scene {
   }
 
   async #createQueues(): Promise<void> {
-    const { kind, owner, settings } = this.world
+    const { owner, settings } = this.world
     const { attempts, backoff } = settings
     const usual = {
-      direct: kind === 'direct',
-      track: kind === 'tracked',
       lockMs: HOUR_MS,
       backoffMs: HOUR_MS,
       backoff,
@@ -177,25 +172,25 @@ export class Scene {
       // An operator gives a queue of BullMQ its limits later, and leaves its attempts alone.
       await this.#configure(name, { ...usual, ...own, ...(owner === 'bullmq' && { attempts: undefined }) })
     }
-    await this.connection().createQueue(NEIGHBOUR, { direct: true })
+    await this.connection().createQueue(NEIGHBOUR)
     if (this.world.weight > 1)
       await this.queue('main').setKey(this.world.keys[0]!, { weight: this.world.weight })
   }
 
-  /** Its connection is not the senders', which must find out the kind of their queue by themselves. */
+  /** Its connection is not the senders', which know nothing of their queue yet. */
   async #configure(name: string, settings: object): Promise<void> {
     await this.connection('admin', 'setup').createQueue(name, settings)
   }
 
-  /** Gives `main` plain jobs that are due in months. They take the same room as any job, and are stored fastest. */
+  /** Gives the schedule of `main` delayed records that are due in months. They take the same room as jobs, and are stored far faster. */
   async #fill(room: number): Promise<void> {
     const metrics = await (await this.get(`${this.cluster.urls[0]}/metrics`)).text()
     const count = Number(/^dmq_schedule_room (\d+)/m.exec(metrics)![1]) - room
     const headers = [{ name: 'dmq-delay-ms', value: `${300 * 24 * HOUR_MS}` }]
-    while (this.ballast < count) {
-      const length = Math.min(BALLAST_AT_ONCE, count - this.ballast)
+    for (let stored = 0; stored < count;) {
+      const length = Math.min(BALLAST_AT_ONCE, count - stored)
       const lines = Array.from({ length }, (_, i) =>
-        JSON.stringify({ key: `b${this.ballast + i}`, value: '0', headers }),
+        JSON.stringify({ key: `b${stored + i}`, value: '0', headers }),
       )
       const request = {
         method: 'POST',
@@ -206,8 +201,9 @@ export class Scene {
       const results = (await response.text()).trimEnd().split('\n')
       const refused = results.find(line => line.includes('"error"'))
       if (refused !== undefined) throw new Error(`the node cannot be filled: ${refused}`)
-      this.ballast += results.length
+      stored += results.length
     }
+    this.ballast = (await this.queue('main').counts()).scheduled!
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -75,7 +75,7 @@ function drawFlow({ drafts, scene: { world } }: Stage, chance: Chance, way: Job[
   })
 }
 
-/** A connection that is new does not know the kind of its queue. */
+/** A connection that is new knows nothing of its queue. */
 function queueOf({ scene }: Stage, chance: Chance, name: string) {
   return scene.connection('admin', chance.happens(0.3) ? `sender ${scene.tick()}` : '').queue<Value>(name)
 }
@@ -177,7 +177,7 @@ export const SENDS: Steps = {
     weight: world => hasOwnSender(world) && 12,
     run: (stage, chance, call) => sendMany(stage, chance, call, draw(stage, chance, 'dmq-queue', 12)),
   },
-  'Queue.send as a user who may only write to the topic': {
+  'Queue.publish as a user who may only write to the topic': {
     weight: ({ has }) => has.permissions && 3,
     run(stage, chance, call) {
       const drafts = draw(stage, chance, 'record', 8).map(draft => ({
@@ -185,7 +185,11 @@ export const SENDS: Steps = {
         job: { ...draft.job, queue: 'main' },
       }))
       const queue = stage.scene.queue('main', 'producer')
-      return send(stage, call, drafts, async () => (await queue.sendMany(drafts.map(newJobOf))).map(heardOf))
+      const publish = async ({ job }: Draft): Promise<Heard> => {
+        const { partition, offset } = await queue.publish(valueFor(job), { key: job.key ?? undefined })
+        return { id: `${partition}-${offset}` }
+      }
+      return send(stage, call, drafts, () => Array.fromAsync(drafts, publish))
     },
   },
   'Queue.send by a second team': {

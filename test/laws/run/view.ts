@@ -2,7 +2,6 @@
 
 import type { JobInfo } from '../../../src/clients/queue-library/index.ts'
 import { type Counts, type Details, type Listed, STATES, type State, type View } from '../history.ts'
-import { staysDirect } from '../world.ts'
 import type { Json, Scene, Value } from './scene.ts'
 
 export type Depth = { readonly isClose?: boolean; readonly hasMetrics?: boolean }
@@ -109,16 +108,16 @@ async function detailsOf(scene: Scene, queue: string, ballast: number): Promise<
     queue,
   )
   const preview = await scene.dmq('queue', 'purge', queue)
-  const keys: { key: string | null }[] | null = staysDirect(world)
-    ? await scene.dmq('queue', 'keys', queue, '--limit', '100').then(told => told.keys ?? told)
-    : null
+  const keys: { key: string | null }[] = await scene
+    .dmq('queue', 'keys', queue, '--limit', '100')
+    .then(told => told.keys ?? told)
   const crons: { name: string; lastRun: { dueAt: number } | null; lastOutcome: string }[] = world.has.cron
     ? await scene.dmq('cron', 'list', queue)
     : []
   return {
     explained: { codes: findings.map(({ code }) => code), text: findings.map(({ what }) => what).join('. ') },
     purgePreview: preview.jobs + preview.scheduled - ballast,
-    keys: keys?.map(({ key }) => key) ?? null,
+    keys: keys.map(({ key }) => key),
     crons: crons.flatMap(({ name, lastRun, lastOutcome }) =>
       lastRun ? { name, dueAt: lastRun.dueAt, outcome: lastOutcome } : [],
     ),

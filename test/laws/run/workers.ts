@@ -192,14 +192,12 @@ export class Workers {
         if (grows > 0 && waits === 0) return this.#grow(own, job, grows)
         if (waits > 0) await own.children()
         const deed = this.#nextDeed(job)
-        const { kind, has } = this.#scene.world
-        if (deed === 'reports' && kind !== 'plain' && !has.switches)
-          await Promise.all([own.progress(50), own.log('half'), own.update(value)])
+        if (deed === 'reports') await Promise.all([own.progress(50), own.log('half'), own.update(value)])
         if (deed === 'rejects')
           return { outcome: 'rejected', end: throwing(new Reject('it is rejected by its script')) }
         if (deed !== 'postpones' && deed !== 'holdsKey' && deed !== 'holdsQueue')
           return this.#endingOf(deed, signal)
-        const holdsKey = deed === 'holdsKey' && key !== null && kind === 'direct'
+        const holdsKey = deed === 'holdsKey' && key !== null
         const delayMs = deed === 'postpones' || name.length % 2 === 0 ? HOUR_MS : SHORT_HOLD_MS
         const options = {
           counts: false,
@@ -248,7 +246,6 @@ export class Workers {
       () => false,
       async job => {
         const deed = this.#nextDeed(job)
-        const { kind } = this.#scene.world
         if (deed === 'reports')
           await Promise.all([own.updateProgress(50), own.log('half'), own.updateData(value)])
         if (deed === 'rejects')
@@ -265,8 +262,7 @@ export class Workers {
             end: () =>
               own.moveToDelayed(Date.now() + HOUR_MS, own.token).then(throwing(new bullmq.DelayedError())),
           }
-        if (deed !== 'holdsKey' || job.way !== 'bullmq' || job.key === null || kind !== 'direct')
-          return this.#endingOf(deed)
+        if (deed !== 'holdsKey' || job.way !== 'bullmq' || job.key === null) return this.#endingOf(deed)
         rateLimitGroup(own, SHORT_HOLD_MS)
         return { outcome: 'postponed', end: throwing(bullmq.Worker.RateLimitError()) }
       },

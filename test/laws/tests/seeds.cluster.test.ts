@@ -8,7 +8,7 @@ import { Tally } from '../tally.ts'
 const PATIENCE_MS = 150_000
 
 /** The first that begins with a contest of weights. */
-const CONTEST = 54
+const CONTEST = 47
 /** For more: npm run laws. */
 const SEEDS = [1, 2, 3, ...Array.from({ length: 20 }, (_, i) => 11 + i), CONTEST]
 

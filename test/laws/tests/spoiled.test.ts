@@ -14,7 +14,7 @@ const FULL = { code: 'KEY_IS_FULL', message: '' }
 const DENIED = { refusal: { code: 'DENIED', message: '' }, mayFailWith: ['DENIED'] }
 
 function close(more: Partial<Details>, codes: string[] = [], text = ''): { details: Details } {
-  return { details: { explained: { codes, text }, purgePreview: 0, keys: null, crons: [], ...more } }
+  return { details: { explained: { codes, text }, purgePreview: 0, keys: [], crons: [], ...more } }
 }
 const names = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`).join(' ')
 

@@ -73,14 +73,13 @@ test('laws: some step has each method of BullMQ that adds, removes or moves jobs
   assert.deepEqual(lacking(named(all), named([...inner, ...changeNoJob, ...ofRedis])), [])
 })
 
-test('laws: the first 200 seeds draw each step, each kind of queue and each feature, and leave each feature out', () => {
+test('laws: the first 200 seeds draw each step and each feature, and leave each feature out', () => {
   const plans = Array.from({ length: 200 }, (_, i) => planOf(i + 1))
   const drawn = new Set(plans.flatMap(({ steps }) => steps.map(({ name }) => name)))
   assert.deepEqual(
     Object.keys(STEPS).filter(name => !drawn.has(name)),
     [],
   )
-  assert.equal(new Set(plans.map(({ world }) => world.kind)).size, 3)
   for (const feature of Object.keys(plans[0]!.world.has))
     assert.equal(new Set(plans.map(({ world }) => world.has[feature as 'flows'])).size, 2, feature)
 })

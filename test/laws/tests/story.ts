@@ -13,7 +13,6 @@ type Shown = Record<string, State | (Partial<Listed> & { state: State })>
 export class Story {
   readonly events: Event[] = []
   world: World = {
-    kind: 'direct',
     owner: 'dmq-queue',
     senders: ['dmq-queue'],
     workers: [{ library: 'dmq-queue', queues: ['main'], concurrency: 1, prefetch: 0 }],
@@ -59,7 +58,6 @@ export class Story {
         priority: 0,
         attempts: null,
         isDelayed: false,
-        asksForStatus: false,
         keepsNothing: false,
         parent: name.includes('/') ? name.slice(0, name.lastIndexOf('/')) : null,
         ifFailed: 'failParent',
