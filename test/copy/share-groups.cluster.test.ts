@@ -104,6 +104,27 @@ describe('dmq copy of a share group', () => {
     )
   }
 
+  test('into a cluster: records keep their deliveries and due times, and none moves before --finish', async t => {
+    await makeBusy(t, 'mails')
+    const line = `${from} --to ${there.cluster.url} --topic mails --topic dlq.mails`
+    assert.match(await copy(line), /copied 5 records .* 1 group/)
+    assert.deepEqual(await configOf(there, 'mails'), await configOf(here, 'mails'))
+    const early = await Member.join(t, there, 'mails')
+    assert.deepEqual(await early.fetch(), [])
+
+    // Neither a limit below their deliveries nor the lack of a topic for letters may cost a copy its records.
+    const config = { [LIMIT]: 1, [LETTERS]: null, 'dmq.share.paused': true }
+    await there.known(there.write('PATCH', '/configs', { group: 'mails', config }))
+    assert.deepEqual(await early.fetch(), [])
+    await early.leave()
+    assert.partialDeepStrictEqual(await partitionOf(there, 'mails'), { start: 0, unfinished: 3, lag: 4 })
+
+    await copy(`${line} --finish`)
+    const member = await assertCopied(t, there, 'mails')
+    await assertLetterComes(there, 'dlq.mails')
+    await assertBackoffEnds(there, member)
+  })
+
   test('through a backup, and back beside the live group under another name', async t => {
     await makeBusy(t, 'hooks', { 'dmq.share.rate': '1000/s', 'dmq.share.max.running.per.key': '2' })
     await copy(`${from} --to ${folder} --topic hooks --topic dlq.hooks`)
@@ -201,6 +222,16 @@ describe('dmq copy of a share group', () => {
     await there.write('PATCH', '/configs', { config: bounds })
     assert.doesNotMatch(await copy(line), /left out/)
     assert.deepEqual(Object.fromEntries(await timingAtTarget()), timing)
+  })
+
+  test("a session that is within Kafka's bounds, but not the target's, does not end the copy", async t => {
+    await there.write('PATCH', '/configs', { config: { 'group.share.max.session.timeout.ms': 50_000 } })
+    await makeBusy(t, 'patient', { 'share.session.timeout.ms': '55000' })
+    assert.match(
+      await copy(`${from} --to ${there.cluster.url} --topic patient --topic dlq.patient --finish`),
+      /group patient: share\.session\.timeout\.ms=55000 is left out: .*group\.share\.max\.session\.timeout\.ms/,
+    )
+    await assertCopied(t, there, 'patient')
   })
 
   test('a share group and a consumer group do not get one id, in either direction', async t => {
