@@ -20,7 +20,8 @@ const WANTED = { maxRecords: 100, maxBytes: 100_000, mode: ACQUIRE_MODES.recordL
 /** Trials of share groups and of delayed records. */
 export class ShareTrials {
   readonly #site: TrialSite
-  readonly #clients: KafkaClient[] = []
+  /** By their partitions. */
+  readonly #clients = new Map<string, KafkaClient>()
 
   constructor(run: BrokerRun, chance: Chance) {
     this.#site = new TrialSite(run, chance)
@@ -29,7 +30,7 @@ export class ShareTrials {
   /** Runs one trial, and deletes its topics. */
   async runOne(turn: number | null): Promise<void> {
     await this.#site.choose([this.#backlog, this.#lateOriginal, this.#smallDisks], turn).call(this)
-    for (const client of this.#clients) void client.end()
+    for (const client of this.#clients.values()) void client.end()
     await this.#site.deleteTopics()
   }
 
@@ -71,10 +72,16 @@ export class ShareTrials {
     await site.until('clients are refused', async () =>
       world.machines.every(({ process }) => process!.broker!.writeFault !== null),
     )
-    const outcomes = (['reject', 'accept', 'accept'] as const).map((type, offset) => ({ offset, type }))
-    // The leader may have moved since, which ends the session and applies nothing.
-    while (typeof (await session.acknowledge(outcomes)) === 'string') session = await this.#hold(name, 0, 3)
-    await site.until('retention on a full disk', async () => site.truth.start(place) >= 3, 'Q7', 10 * STEP_MS)
+    let offsets = [0, 1, 2]
+    const isFreed = async (): Promise<boolean> => {
+      const said = offsets.map(offset => ({ offset, type: offset === 0 ? 'reject' : 'accept' }) as const)
+      const fetched = await session.fetch(said, WANTED)
+      // The leader may have moved, which ends the session. Its records come again, unless their outcomes were stored.
+      if (typeof fetched === 'string') session = this.#open(name, 0)
+      offsets = typeof fetched === 'string' ? [] : fetched.map(({ offset }) => offset)
+      return site.truth.start(place) >= 3
+    }
+    await site.until('retention on a full disk', isFreed, 'Q7', 10 * STEP_MS)
     for (const [i, { disk }] of world.machines.entries()) disk.free = free[i]!
     await site.until('clients are taken', async () =>
       world.machines.every(({ process }) => process!.broker!.writeFault === null),
@@ -122,22 +129,24 @@ export class ShareTrials {
     await setStates(run, chance, name)
   }
 
-  /** Resolves with a session that holds at least so many records. */
-  async #hold(name: string, partition: number, count: number): Promise<ShareSession> {
+  #open(name: string, partition: number): ShareSession {
     const site = this.#site
     const place = { topic: name, topicId: site.truth.idOf(name), partition }
-    const open = (): ShareSession => {
-      this.#clients.push(site.newClient())
-      return new ShareSession(this.#clients.at(-1)!, name, site.chance.uuid(), place)
-    }
-    let [session, held] = [open(), 0]
-    await site.until(`${count} records of ${name}/${partition}`, async () => {
+    // The locks of a session that has failed end with its connection.
+    void this.#clients.get(`${name}/${partition}`)?.end()
+    const client = site.newClient()
+    this.#clients.set(`${name}/${partition}`, client)
+    return new ShareSession(client, name, site.chance.uuid(), place)
+  }
+
+  /** Resolves with a session that holds at least so many records. */
+  async #hold(name: string, partition: number, count: number): Promise<ShareSession> {
+    let session = this.#open(name, partition)
+    let held = 0
+    await this.#site.until(`${count} records of ${name}/${partition}`, async () => {
       const fetched = await session.fetch([], WANTED)
-      if (typeof fetched !== 'string') held += fetched.length
-      else {
-        void this.#clients.at(-1)!.end()
-        ;[session, held] = [open(), 0]
-      }
+      if (typeof fetched === 'string') session = this.#open(name, partition)
+      held = typeof fetched === 'string' ? 0 : held + fetched.length
       return held >= count
     })
     return session
