@@ -174,7 +174,7 @@ export class BrokerWorkload implements Caller {
     const value = ++this.#values
     const timestamp = DATE + Math.floor(world.cluster.timeline.now)
     const request = produceRequest(topic, partition.id, { value, acks, timestamp }, PRODUCE_TIMEOUT_MS)
-    order.sent(value, connection)
+    order.sent(keyOf(partition), value, connection)
     if (acks === 0) connection.send(request)
     const answer = acks === 0 ? null : await connection.ask(request, TIMEOUT_MS)
     if (acks !== ALL) return null

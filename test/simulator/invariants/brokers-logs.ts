@@ -47,7 +47,7 @@ export class LogInvariants {
     if (base !== records.length) wrong('P6', log, `gives offset ${base} after ${records.length} records`)
     checkEpoch(log, leaderEpochOf(batch))
     checkSequence(log, fresh[0]!, this.#records.committedOf(log.key) ?? [])
-    this.#order.appends(fresh[0]!)
+    this.#order.appends(log.key, fresh[0]!)
 
     for (const [i, record] of fresh.entries()) {
       if (record === DELETED) {

@@ -8,14 +8,15 @@ export class OrderInvariants {
   readonly #last = new WeakMap<object, number>()
   readonly #epochs = new Map<number, number>()
 
-  /** Notes a request of a producer without idempotence, by the value of its first record. */
-  sent(value: number, connection: object): void {
-    this.#connections.set(String(value), connection)
+  /** Notes a request of a producer without idempotence, by its partition and the value of its first record. Any other log may have that value too. */
+  sent(key: string, value: number, connection: object): void {
+    this.#connections.set(`${key} ${value}`, connection)
   }
 
   /** Checks the first record of a batch that a leader takes. */
-  appends(record: StoredRecord): void {
-    const connection = record.numbered === undefined ? this.#connections.get(record.value) : undefined
+  appends(key: string, record: StoredRecord): void {
+    const connection =
+      record.numbered === undefined ? this.#connections.get(`${key} ${record.value}`) : undefined
     if (connection === undefined) return
 
     const value = Number(record.value)

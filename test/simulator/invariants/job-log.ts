@@ -7,7 +7,7 @@ import { violated } from './violation.ts'
 export type JobLogParts = {
   readonly now: () => number
   /** A lock lasts so long at least, by any clock. */
-  readonly lockMs: number
+  readonly lockMs: () => number
   /** Return all that was ever committed in the schedule, and in the topic of dead letters. */
   readonly schedule: () => CommittedRecords
   readonly letters: () => CommittedRecords
@@ -83,7 +83,8 @@ export class JobLogInvariants {
     this.#readSchedule()
     if (this.#locks.get(id)?.has(lock!) !== true)
       violated('Q20', `a worker has got ${id} with the lock ${lock}, which is not committed`)
-    if (lock! > (before?.lock ?? 0)) this.#live.set(job, { lock: lock!, until: askedAt + this.#parts.lockMs })
+    if (lock! > (before?.lock ?? 0))
+      this.#live.set(job, { lock: lock!, until: askedAt + this.#parts.lockMs() })
   }
 
   ending({ id, addedAt, lock }: JobStatus): void {

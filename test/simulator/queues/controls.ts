@@ -13,7 +13,7 @@ import type { Config } from './create-queue.ts'
 import { type Client, headerOf } from './queue-calls.ts'
 import { QueueLayer } from './queue-layer.ts'
 import { write } from './senders.ts'
-import { skewMsOf } from './skew.ts'
+import { QueueSkew, skewMsOf, withSkew } from './skew.ts'
 
 const QUEUE = 'limited'
 const SCHEDULE = scheduleNameOf(QUEUE)
@@ -32,6 +32,7 @@ const REPEATS = { overlapping: 'allow', alone: 'skip' } as const
 export class Controls extends QueueLayer {
   #judge!: ControlInvariants
   #limits!: LimitInvariants
+  #skew!: QueueSkew
   #values = 0
 
   protected configs(): Record<string, Config> {
@@ -40,9 +41,9 @@ export class Controls extends QueueLayer {
   }
 
   protected begin(): void {
-    const rules = { ...RULES, skewMs: skewMsOf(this.run) }
-    this.#judge = new ControlInvariants(rules)
-    this.#limits = new LimitInvariants(rules)
+    this.#skew = new QueueSkew(this.run)
+    this.#judge = new ControlInvariants({ ...RULES, skewMs: skewMsOf(this.run) })
+    this.#limits = new LimitInvariants(withSkew(RULES, this.#skew))
     const producer = this.newProducer()
     this.loop('sending', 600, () => this.#publish(producer))
     this.loop('sending', 600, client =>
@@ -179,7 +180,7 @@ export class Controls extends QueueLayer {
     const { run, chance } = this
     const isAccepted = this.phase === 'draining' || chance.happens(0.7)
     const delayMs = attempt.id === 'once-2' && chance.happens(0.2) ? HOUR_MS : chance.pick([0, 300, 3_000])
-    const to = Math.min(this.#now, attempt.askedAt + LOCK_MS - skewMsOf(run))
+    const to = Math.min(this.#now, attempt.askedAt + LOCK_MS - this.#skew.ms)
     if (this.#limits.held({ name: attempt.runId, key: `${key ?? ''}`, from: attempt.gotAt, to }))
       run.coverage.add('limitsReached')
     if (isAccepted) attempt.acceptedAt = this.#now

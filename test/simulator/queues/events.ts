@@ -7,7 +7,7 @@ import { violated } from '../invariants/violation.ts'
 import { type Config, LETTER_TOPIC } from './create-queue.ts'
 import { type Missing, QueueLayer } from './queue-layer.ts'
 import { Senders } from './senders.ts'
-import { jumpClock, skewMsOf, withKnownSkew } from './skew.ts'
+import { jumpClock, QueueSkew, withKnownSkew, withSkew } from './skew.ts'
 import { Worker } from './worker.ts'
 
 const QUEUE = 'jobs'
@@ -74,7 +74,7 @@ export class EventJobs extends QueueLayer {
     const { run, truth, chance } = this
     const plan = this.#plan
     run.trace.note(0, 'plan', () => JSON.stringify(plan))
-    const rules = { ...plan, skewMs: skewMsOf(run) }
+    const rules = withSkew(plan, new QueueSkew(run))
     this.#judges = truth
       .placesOf(QUEUE)
       .map(

@@ -14,7 +14,7 @@ import { LETTERS, QUEUE, QueueOperator, REPEAT } from './operator.ts'
 import { type Client, headerOf } from './queue-calls.ts'
 import { LOCK_MS, QueueLayer } from './queue-layer.ts'
 import { write } from './senders.ts'
-import { skewMsOf } from './skew.ts'
+import { QueueSkew } from './skew.ts'
 
 const WORKERS = 3
 const ENDS = ['fails', 'fails', 'rejects', 'isLate', 'crashes', ...Array<string>(4).fill('completes')]
@@ -28,6 +28,7 @@ export class SentJobs extends QueueLayer {
   #judge!: StatusInvariants
   #log!: JobLogInvariants
   #operator!: QueueOperator
+  #skew!: QueueSkew
   #cursor = '0'
 
   override plan(plan: BrokerPlan, chance: Chance): BrokerPlan {
@@ -46,10 +47,11 @@ export class SentJobs extends QueueLayer {
   protected begin(): void {
     const { run, truth, chance } = this
     const now = (): number => run.timeline.now
+    this.#skew = new QueueSkew(run)
     this.#judge = new StatusInvariants(now)
     this.#log = new JobLogInvariants({
       now,
-      lockMs: LOCK_MS - skewMsOf(run),
+      lockMs: () => LOCK_MS - this.#skew.ms,
       schedule: () => truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 }),
       letters: () => truth.committed({ topic: LETTERS, partition: 0 }),
     })
@@ -138,7 +140,7 @@ export class SentJobs extends QueueLayer {
       }
       const [runId, dueAt] = [headerOf(job, SCHEDULE_HEADERS.runId), headerOf(job, SCHEDULE_HEADERS.dueAt)]
       this.#judge.keyed(`${status.id} added at ${status.addedAt}`, runId, dueAt)
-      if (!isRun(job)) this.#judge.began(status, askedAt, skewMsOf(this.run))
+      if (!isRun(job)) this.#judge.began(status, askedAt, this.#skew.ms)
       else {
         this.#judge.runBegan(Number(dueAt), askedAt)
         if (status.attempts > 0) this.run.coverage.add('runsRetried')
