@@ -107,7 +107,14 @@ export type Intent = {
 export const LIFTED = 'all limits are lifted'
 
 /** What it has reported. */
-export type Report = { readonly count?: number | undefined; readonly isChanged?: boolean | undefined }
+export type Report = {
+  readonly count?: number | undefined
+  readonly isChanged?: boolean | undefined
+  /** The settings that it has given to its queue. */
+  readonly sets?:
+    | { readonly attempts?: number; readonly maxRunning?: number; readonly fair?: boolean }
+    | undefined
+}
 
 export type Act = Call &
   Intent &
@@ -134,11 +141,21 @@ export type Leap = {
   readonly endsLocks: boolean
 }
 
+/** The operator's queues are deleted, and are as they were at an earlier standstill again. `to` 0: they are new. */
+export type Rewound = {
+  readonly type: 'rewound'
+  readonly at: Tick
+  readonly call: string
+  readonly to: Tick
+}
+
 export type Listed = {
   /** For the runs of a repeating job, that of its definition: a list does not tell them apart. */
   readonly name: string
   readonly id: string | null
+  readonly runId: string
   readonly state: State
+  readonly attempts: number | null
   readonly waitsForChildren: boolean
   readonly key: string | null
   readonly priority: number | null
@@ -154,6 +171,8 @@ export type View = {
   readonly jobs: readonly Listed[]
   /** Each way to count them, by its name. */
   readonly counts: Readonly<Record<string, Partial<Counts>>>
+  /** As `dmq queue describe` has them. */
+  readonly settings: Readonly<Record<string, unknown>>
   readonly isBullmq: boolean
   readonly isPaused: boolean
   /** Events that are no jobs yet. */
@@ -169,7 +188,7 @@ export type View = {
 
 export type Details = {
   readonly explained: { readonly codes: readonly string[]; readonly text: string }
-  /** The unfinished jobs that a purge would drop. */
+  /** The unfinished jobs and unread events that a purge would drop. */
   readonly purgePreview: number
   readonly keys: readonly (string | null)[]
   readonly crons: readonly { readonly name: string; readonly dueAt: number; readonly outcome: string }[]
@@ -212,7 +231,7 @@ export type Received = {
   readonly data: Data
 }
 
-export type Event = Sent | Run | Act | Listing | Leap | Standstill | Written | Received
+export type Event = Sent | Run | Act | Listing | Leap | Rewound | Standstill | Written | Received
 
 export type History = { readonly world: World; readonly events: readonly Event[] }
 
@@ -239,7 +258,9 @@ function textOf(event: Event, jobs: readonly string[]): string {
     }
     case 'act': {
       const { call, queue, scope, count, isChanged, isStill, heard } = event
-      const report = event.refusal ? `refused${refusalText(event)}` : (count ?? isChanged ?? 'done')
+      const report = event.refusal
+        ? `refused${refusalText(event)}`
+        : (count ?? isChanged ?? JSON.stringify(event.sets) ?? 'done')
       return `${call} ${queue} ${scopeText(scope)}${isStill ? ', with workers paused' : ''}: ${report} (at ${heard})`
     }
     case 'listing':
@@ -250,6 +271,8 @@ function textOf(event: Event, jobs: readonly string[]): string {
       return `${event.queue} runs ${event.runId}: ${JSON.stringify(event.data)}`
     case 'leap':
       return `the clock leaps by ${event.ms / 1_000} s${event.endsLocks ? ', and locks end' : ''}`
+    case 'rewound':
+      return `${event.call}: the queues are ${event.to === 0 ? 'new' : `as at ${event.to}`}`
     case 'standstill': {
       const listed = Object.values(event.views).flatMap(view => view.jobs)
       const stateOf = (name: string): string =>

@@ -14,6 +14,7 @@ import { CHANGES, redrive } from './run/changes.ts'
 import { DELAY_MS, Drafts } from './run/drafts.ts'
 import { LOOKS } from './run/looks.ts'
 import { OVERLAPS } from './run/overlaps.ts'
+import { REWINDS } from './run/rewinds.ts'
 import { Scene } from './run/scene.ts'
 import { CRONS, contest, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
@@ -22,7 +23,7 @@ import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
 import { drawWorld, HOUR_MS, hasContest, type World, worldText } from './world.ts'
 
-export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS }
+export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS, ...REWINDS }
 
 /** Each has its own seed, so that leaving one out does not change what the others draw. */
 export type DrawnStep = { readonly index: number; readonly name: string; readonly seed: number }
@@ -178,7 +179,7 @@ export function reportFailure({ seed, world, steps }: Plan, { open, facts }: Rul
     `${queue} ${JSON.stringify(view)}`,
     ...jobs.map(job => `  ${JSON.stringify(job)}`),
   ])
-  const events = facts.events.toSorted((a, b) => tickOf(a) - tickOf(b)).map(event => lineOf(event, []))
+  const events = facts.allEvents.toSorted((a, b) => tickOf(a) - tickOf(b)).map(event => lineOf(event, []))
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(
     path,

@@ -70,6 +70,9 @@ const FEATURES = {
   noHistory: 0.12,
   backlogs: 0.5,
   tracing: 0.15,
+  restores: 0.3,
+  deletions: 0.25,
+  newSettings: 0.25,
 }
 export type Feature = keyof typeof FEATURES | 'teams'
 
@@ -107,6 +110,9 @@ export function drawWorld(chance: Chance): World {
   const weight = settings.fair && chance.happens(0.5) ? chance.pick([5, 10]) : 1
   const brokers = room === null && chance.happens(0.08) ? 3 : 1
   has.teams = chance.happens(0.35) && room === null
+  // The topic that other teams read outlasts `main`. BullMQ makes no queue on a topic that exists, and a restore changes none.
+  has.deletions &&= room === null && !(has.teams && owner === 'bullmq')
+  has.restores &&= room === null && !has.teams && !has.permissions
   return { owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 

@@ -8,12 +8,14 @@ import {
   type Leap,
   type Listed,
   type Listing,
+  type Rewound,
   type Run,
   type Scope,
   type Sent,
   type Standstill,
   type State,
   type Tick,
+  tickOf,
   UNFINISHED,
 } from '../history.ts'
 import { QUEUES, type World } from '../world.ts'
@@ -26,9 +28,30 @@ const HISTORY_MS = (7 * 24 - 1) * 3_600_000
 /** A queue reads no events while so many of them wait as jobs. */
 const READY_MAX = 1_000
 
+/** What has happened to the operator's queues between a backup and its restore, or before their deletion. */
+export type Undone = { readonly rewound: Rewound; readonly events: readonly Event[] }
+
+/** Time goes on, and so do the queues of other teams. */
+const OUTLASTING: readonly Event['type'][] = ['leap', 'written', 'received']
+
+function withoutUndone(all: readonly Event[]): { events: readonly Event[]; undone: Undone[] } {
+  let events = all
+  const undone: Undone[] = []
+  for (const rewound of all.filter(event => event.type === 'rewound')) {
+    const isUndone = (event: Event): boolean =>
+      !OUTLASTING.includes(event.type) && tickOf(event) > rewound.to && tickOf(event) < rewound.at
+    undone.push({ rewound, events: events.filter(isUndone) })
+    events = events.filter(event => !isUndone(event))
+  }
+  return { events, undone }
+}
+
 export class Facts {
   readonly world: World
+  readonly allEvents: readonly Event[]
+  /** Without those that are undone. All that follows is of these. */
   readonly events: readonly Event[]
+  readonly undone: readonly Undone[]
   readonly sends: readonly Sent[]
   /** The first send of each job that has not been refused, or else its last one. */
   readonly sent = new Map<string, Sent>()
@@ -49,8 +72,11 @@ export class Facts {
   readonly #removals = new Map<Job, readonly Act[]>()
   readonly #seenAt = new Map<string, Tick>()
 
-  constructor({ world, events }: History) {
+  constructor({ world, events: allEvents }: History) {
+    const { events, undone } = withoutUndone(allEvents)
     this.world = world
+    this.allEvents = allEvents
+    this.undone = undone
     this.events = events
     this.sends = events.filter(event => event.type === 'sent')
     this.runs = events.filter(event => event.type === 'run')

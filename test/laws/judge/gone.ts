@@ -5,10 +5,11 @@ import type { Act, Job, Tick } from '../history.ts'
 import { capacityOf } from '../world.ts'
 import { type Facts, mayHaveChanged, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
+import { undoneJobStaysAway } from './rewinds.ts'
 
 export const GONE: Law = {
   name: 'Gone is gone',
-  clauses: { removedJobStaysAway, cancelledFlowStaysDead, vanishedJobStaysAway },
+  clauses: { removedJobStaysAway, cancelledFlowStaysDead, vanishedJobStaysAway, undoneJobStaysAway },
 }
 
 function* removedJobStaysAway(facts: Facts): Iterable<true | Breach> {

@@ -4,10 +4,19 @@
 import type { Job, Standstill } from '../history.ts'
 import type { Facts } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
+import { restoreBringsAll, runIdOutlastsRestore } from './rewinds.ts'
 
 export const IDENTITY: Law = {
   name: 'A job is one job',
-  clauses: { noJobIsLost, runIdStays, runIdsDiffer, settingsStay, traceIsPassedOn },
+  clauses: {
+    noJobIsLost,
+    runIdStays,
+    runIdsDiffer,
+    settingsStay,
+    traceIsPassedOn,
+    restoreBringsAll,
+    runIdOutlastsRestore,
+  },
 }
 
 function* noJobIsLost(facts: Facts): Iterable<true | Breach> {

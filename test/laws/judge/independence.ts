@@ -44,9 +44,13 @@ function* eventRunsOncePerReading(facts: Facts): Iterable<true | Breach> {
 }
 
 function* sentJobStaysInItsQueue(facts: Facts): Iterable<true | Breach> {
+  // An event outlasts the deletion of `main`.
+  const events = new Set(
+    facts.allEvents.flatMap(one => (one.type === 'sent' && isEvent(one.job) ? one.job.name : [])),
+  )
   for (const [name, runs] of auditOf(facts)) {
     const job = facts.job(name)
-    yield (job !== undefined && isEvent(job)) ||
+    yield events.has(name) ||
       breach(`audit has run ${name}, which is no event`, job === undefined ? [] : [job], ...runs)
   }
 }

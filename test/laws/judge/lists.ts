@@ -67,12 +67,12 @@ function* nothingRunsWithoutAWorker(facts: Facts): Iterable<true | Breach> {
 
 function* previewAgrees({ standstills }: Facts): Iterable<true | Breach> {
   for (const standstill of standstills)
-    for (const [queue, { jobs, details }] of Object.entries(standstill.views)) {
+    for (const [queue, { jobs, unread, details }] of Object.entries(standstill.views)) {
       if (details === undefined) continue
-      const count = jobs.filter(({ state }) => UNFINISHED.some(one => one === state)).length
+      const count = unread + jobs.filter(({ state }) => UNFINISHED.some(one => one === state)).length
       yield details.purgePreview === count ||
         breach(
-          `a purge of ${queue} would drop ${details.purgePreview} jobs, and the lists have ${count}`,
+          `a purge of ${queue} would drop ${details.purgePreview} jobs, and the lists and the unread events have ${count}`,
           [],
           standstill,
         )

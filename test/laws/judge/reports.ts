@@ -5,6 +5,7 @@ import type { Act, Job, Listed, Standstill, State } from '../history.ts'
 import { capacityOf } from '../world.ts'
 import { type Facts, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
+import { attemptsAreThoseOfTheQueue, settingsAreAsSet } from './settings.ts'
 
 export const REPORTS: Law = {
   name: 'A report is true',
@@ -20,6 +21,8 @@ export const REPORTS: Law = {
     refusedSendIsNotStored,
     duplicateHasItsCause,
     ownerIsTold,
+    settingsAreAsSet,
+    attemptsAreThoseOfTheQueue,
   },
 }
 

@@ -1,9 +1,10 @@
 // No more jobs run at a time than the limits allow, and in a fair queue keys share the slots by their weights.
 
-import type { Run } from '../history.ts'
+import type { Run, Tick } from '../history.ts'
 import { hasContest } from '../world.ts'
 import { type Facts, NEVER } from './facts.ts'
 import { type Breach, breach, type Law } from './law.ts'
+import { changesLimits } from './settings.ts'
 
 export const SLOTS: Law = {
   name: 'Slots are shared as promised',
@@ -12,21 +13,30 @@ export const SLOTS: Law = {
 
 function* limitsOfRunningJobsHold(facts: Facts): Iterable<true | Breach> {
   const { maxRunning, maxRunningPerKey, order } = facts.world.settings
-  // A handler that goes on without its lock does not count. BullMQ's `obliterate` lifts the limit, as on Redis.
-  const isOver = ({ effect, call }: (typeof facts.acts)[number]): boolean =>
-    effect === 'limit' || call.endsWith('obliterate')
-  const until = Math.min(
-    facts.acts.find(isOver)?.asked ?? NEVER,
-    facts.leaps.find(({ endsLocks }) => endsLocks)?.at ?? NEVER,
-  )
-  const runs = facts.runs.filter(
-    ({ job, begun, end }) => facts.job(job)?.queue === 'main' && begun < until && end?.isAborted === false,
-  )
-  if (maxRunning !== undefined) yield* atMost(facts, maxRunning, runs)
+  const changes = facts.acts.filter(({ sets }) => sets?.maxRunning !== undefined)
+  const limits = [
+    { from: 0, limit: maxRunning },
+    ...changes.map(({ heard, sets }) => ({ from: heard, limit: sets!.maxRunning })),
+  ]
+  for (const [i, { from, limit }] of limits.entries())
+    if (limit !== undefined) yield* atMost(facts, limit, runsUnderLimits(facts, from, limits[i + 1]?.from))
   const perKey = order === undefined ? maxRunningPerKey : 1
   if (perKey !== undefined)
-    for (const [key, own] of Map.groupBy(runs, ({ job }) => facts.job(job)!.key))
+    for (const [key, own] of Map.groupBy(runsUnderLimits(facts, 0), ({ job }) => facts.job(job)!.key))
       if (key !== null) yield* atMost(facts, perKey, own)
+}
+
+/** Returns the runs in `main` until its limits may have changed. A handler that goes on without its lock does not count. */
+function runsUnderLimits(facts: Facts, from: Tick, to: Tick = NEVER): Run[] {
+  const until = Math.min(
+    to,
+    facts.acts.find(act => act.asked > from && changesLimits(act))?.asked ?? NEVER,
+    facts.leaps.find(({ endsLocks, at }) => endsLocks && at > from)?.at ?? NEVER,
+  )
+  return facts.runs.filter(
+    ({ job, begun, end }) =>
+      facts.job(job)?.queue === 'main' && begun > from && begun < until && end?.isAborted === false,
+  )
 }
 
 function* atMost(facts: Facts, limit: number, runs: readonly Run[]): Iterable<true | Breach> {
@@ -50,7 +60,8 @@ function* atMost(facts: Facts, limit: number, runs: readonly Run[]): Iterable<tr
 function* weightsShareSlots(facts: Facts): Iterable<true | Breach> {
   const { keys, weight } = facts.world
   const [standstill] = facts.standstills
-  if (!hasContest(facts.world) || standstill === undefined) return
+  const isUndone = facts.undone.some(({ rewound }) => rewound.to === 0)
+  if (!hasContest(facts.world) || standstill === undefined || isUndone) return
   const backlogs = Map.groupBy(standstill.views.main!.jobs, ({ key }) => key)
   const begun = new Map<string | null, number>()
   let count = 0

@@ -451,18 +451,6 @@ const SETTINGS: Steps = {
         chance.pick(['--pause', '--resume', '--reset']),
       ),
   ),
-  'dmq queue create': {
-    weight: () => 0.4,
-    run(stage, chance, call) {
-      const { owner } = stage.scene.world
-      // A queue of BullMQ has these only as its limit of crashes.
-      const flags = owner === 'bullmq' ? ['--attempts', '50'] : ['--lock', '1h']
-      return stage.act(chance, () => [
-        { call, queue: 'main', effect: 'none', scope: {} },
-        () => stage.scene.dmq('queue', 'create', 'main', ...flags).then(() => ({})),
-      ])
-    },
-  },
 }
 
 export const CHANGES: Steps = { ...SINGLE, ...BULK, ...SETTINGS }

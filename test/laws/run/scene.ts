@@ -1,5 +1,8 @@
 // A cluster of `dmq/testing` with the clients of one seed, and the history that they write.
 
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import * as bullmq from 'bullmq'
 import { dmqBackend } from '../../../src/clients/bullmq-backend/index.ts'
 import { type Connection, connect, type Queue } from '../../../src/clients/queue-library/index.ts'
@@ -36,6 +39,11 @@ export class Scene {
   readonly jobs = new Map<string, Job>()
   /** What the counts of `main` have of the records that only fill the node. Those are in no history. */
   ballast = 0
+  /** `at`: the standstill that it has. */
+  backup: { readonly folder: string; readonly at: Tick } | null = null
+  /** False once a position has been used before: the queue then gives the job of an event another id. */
+  areEventIdsKnown = true
+  readonly #folders = new DisposableStack()
   readonly #connections = new Map<string, Connection>()
   readonly #ofBullmq = new Map<string, bullmq.Queue | bullmq.FlowProducer>()
   /** BullMQ's types take each object for one on Redis, unless they are told at each use. */
@@ -54,7 +62,8 @@ export class Scene {
     })
     const scene = new Scene(world, cluster)
     try {
-      await scene.#createQueues()
+      await scene.createQueues()
+      await scene.connection().createQueue(NEIGHBOUR)
       if (world.room !== null) await scene.#fill(world.room)
     } catch (error) {
       await scene[Symbol.asyncDispose]()
@@ -82,6 +91,19 @@ export class Scene {
     this.events.push({ type: 'leap', at: this.tick(), ms, endsLocks })
     this.#leaptMs += ms
     await this.cluster.advance(ms, { endLocks: endsLocks })
+  }
+
+  /** The jobs that were sent since are forgotten. The new queues need a new folder for their backups. */
+  rewound(call: string, to: Tick): void {
+    for (const event of this.events)
+      if (event.type === 'sent' && event.asked > to) this.jobs.delete(event.job.name)
+    this.events.push({ type: 'rewound', at: this.tick(), call, to })
+    this.backup = null
+  }
+
+  newFolder(): string {
+    const folder = mkdtempSync(join(tmpdir(), 'dmq-laws-'))
+    return this.#folders.adopt(folder, () => rmSync(folder, { recursive: true }))
   }
 
   // Clients.
@@ -158,23 +180,26 @@ export class Scene {
     return response
   }
 
-  async #createQueues(): Promise<void> {
+  /** A topic that other teams read outlasts its queue, and the next one passes over its events. */
+  async createQueues(): Promise<void> {
     const { owner, settings } = this.world
     const { attempts, backoff } = settings
-    const usual = {
-      lockMs: HOUR_MS,
-      backoffMs: HOUR_MS,
-      backoff,
-    }
+    const usual = { from: 'latest', lockMs: HOUR_MS, backoffMs: HOUR_MS, backoff }
     for (const name of QUEUES) {
-      if (owner === 'bullmq') await this.bullQueue(name).waitUntilReady()
+      if (owner === 'bullmq') await this.#startApplication(name)
       const own = name === 'main' ? settings : { attempts, partitions: 1 }
       // An operator gives a queue of BullMQ its limits later, and leaves its attempts alone.
       await this.#configure(name, { ...usual, ...own, ...(owner === 'bullmq' && { attempts: undefined }) })
     }
-    await this.connection().createQueue(NEIGHBOUR)
     if (this.world.weight > 1)
       await this.queue('main').setKey(this.world.keys[0]!, { weight: this.world.weight })
+  }
+
+  /** A backend creates each queue only once, so this has a new one. */
+  async #startApplication(name: string): Promise<void> {
+    const queue = new bullmq.Queue(name, { connection: {} }, dmqBackend(this.#optionsOf('admin')) as never)
+    await queue.waitUntilReady()
+    await queue.close()
   }
 
   /** Its connection is not the senders', which know nothing of their queue yet. */
@@ -210,6 +235,7 @@ export class Scene {
     await Promise.all(Array.from(this.#ofBullmq.values(), one => one.close()))
     await Promise.all(Array.from(this.#connections.values(), one => one.close({ graceMs: 0 })))
     await this.cluster.stop()
+    this.#folders.dispose()
   }
 }
 

@@ -1,6 +1,6 @@
 // The ways into a queue.
 
-import type { QueueError } from '../../../src/clients/queue-library/index.ts'
+import type { Published, QueueError } from '../../../src/clients/queue-library/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { until } from '../../harness/until.ts'
 import type { Job, Sent } from '../history.ts'
@@ -45,6 +45,10 @@ async function send(
 
 function heardOf(outcome: string | Error): Heard {
   return typeof outcome === 'string' ? { id: outcome } : outcome
+}
+
+function heardAt({ scene }: Stage, { partition, offset }: Published): Heard {
+  return scene.areEventIdsKnown ? { id: `${partition}-${offset}` } : {}
 }
 
 function outcomeOf(heard: Heard): Pick<Sent, 'outcome' | 'refusal'> {
@@ -186,8 +190,7 @@ export const SENDS: Steps = {
       }))
       const queue = stage.scene.queue('main', 'producer')
       const publish = async ({ job }: Draft): Promise<Heard> => {
-        const { partition, offset } = await queue.publish(valueFor(job), { key: job.key ?? undefined })
-        return { id: `${partition}-${offset}` }
+        return heardAt(stage, await queue.publish(valueFor(job), { key: job.key ?? undefined }))
       }
       return send(stage, call, drafts, () => Array.fromAsync(drafts, publish))
     },
@@ -227,7 +230,7 @@ export const SENDS: Steps = {
       }))
       return send(stage, call, drafts, async () => {
         const positions = await stage.scene.cluster.produce(drafts[0]!.job.queue, ...records)
-        return positions.map(({ partition, offset }) => ({ id: `${partition}-${offset}` }))
+        return positions.map(position => heardAt(stage, position))
       })
     },
   },

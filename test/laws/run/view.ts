@@ -35,6 +35,7 @@ export async function viewOf(scene: Scene, queue: string, { isClose, hasMetrics 
   return {
     jobs: lists.flat(),
     counts: ways,
+    settings: view.settings,
     isBullmq: view.isBullmq,
     isPaused: view.isPaused,
     unread: counts.unread,
@@ -68,7 +69,7 @@ async function dyingIn(scene: Scene, queue: string): Promise<string[]> {
 }
 
 function listedOf(
-  { value, id, phase, blockedBy, key, priority, dueAt, reason }: JobInfo<Value>,
+  { value, id, runId, attempts, phase, blockedBy, key, priority, dueAt, reason }: JobInfo<Value>,
   isDying: boolean,
 ): Listed {
   // Until its dead letter is written, a job is on its way.
@@ -76,7 +77,9 @@ function listedOf(
   return {
     name: value!.job,
     id,
+    runId: runId!,
     state: shown,
+    attempts,
     waitsForChildren: blockedBy === 'children',
     key,
     priority,

@@ -7,10 +7,10 @@ import { Tally } from '../tally.ts'
 /** Only a seed that breaks a law waits for so long. */
 const PATIENCE_MS = 150_000
 
-/** The first that begins with a contest of weights. */
-const CONTEST = 47
+/** The first in which the topic of a queue is made again, and gets events afterwards. */
+const NEW_TOPIC = 118
 /** For more: npm run laws. */
-const SEEDS = [1, 2, 3, ...Array.from({ length: 20 }, (_, i) => 11 + i), CONTEST]
+const SEEDS = [1, 2, 3, ...Array.from({ length: 20 }, (_, i) => 11 + i), NEW_TOPIC]
 
 const tally = new Tally()
 for (const seed of SEEDS)
@@ -24,6 +24,11 @@ for (const seed of SEEDS)
 test('laws: each had something to judge in these seeds', () => {
   assert.deepEqual(
     LAWS.filter(law => tally.judgedBy(law) === 0).map(({ name }) => name),
+    [],
+  )
+  const rare = ['weightsShareSlots', 'undoneJobStaysAway', 'restoreBringsAll', 'runIdOutlastsRestore']
+  assert.deepEqual(
+    tally.blindClauses.filter(clause => rare.includes(clause)),
     [],
   )
 })

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Details, UNFINISHED } from '../history.ts'
+import { type Details, type Listed, UNFINISHED } from '../history.ts'
 import { ruled } from '../judge/excuses.ts'
 import { breachText, judge, LAWS } from '../judge/judge.ts'
 import { KNOWN } from '../known.ts'
@@ -41,6 +41,12 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .look({ a: 'dead' })
       .act(bad ? 'none' : 'retry', { id: 'a' })
       .run('a/0'),
+  undoneJobStaysAway: (s, bad) =>
+    s
+      .send('a')
+      .look({ a: 'available' })
+      .rewind()
+      .look(bad ? { a: 'available' } : {}),
 
   purgeTakesAll: (s, bad) =>
     s
@@ -93,12 +99,23 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .look(bad ? { a: 'available' } : {}),
   duplicateHasItsCause: (s, bad) => s.send('a').send('b', { id: bad ? 'b' : 'a' }, { outcome: 'duplicate' }),
   ownerIsTold: (s, bad) => s.look({}, { isBullmq: bad }),
+  settingsAreAsSet: (s, bad) =>
+    s
+      .look({}, { settings: { attempts: 3, fair: true } })
+      .act('none', {}, { sets: { attempts: 2 } })
+      .look({}, { settings: { attempts: 2, fair: !bad } }),
+  attemptsAreThoseOfTheQueue: (s, bad) =>
+    s
+      .send('a')
+      .act('none', {}, { sets: { attempts: 1 } })
+      .run('a', 'succeeded', { isLast: !bad }),
 
   listHasEachJobOnce: (s, bad) => s.send('a b').list(bad ? 'a' : 'a b'),
   countsAgree: (s, bad) =>
     s.send('a').look({ a: 'available' }, { counts: { metrics: { available: bad ? 2 : 1 } } }),
   nothingRunsWithoutAWorker: (s, bad) => s.send('a').look({ a: bad ? 'running' : 'available' }),
-  previewAgrees: (s, bad) => s.send('a').look({ a: 'scheduled' }, close({ purgePreview: bad ? 0 : 1 })),
+  previewAgrees: (s, bad) =>
+    s.send('a').look({ a: 'scheduled' }, { unread: 2, ...close({ purgePreview: bad ? 2 : 3 }) }),
   cronOutcomeAgrees: (s, bad) =>
     s
       .send('c@1', { way: 'cron' })
@@ -138,6 +155,25 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .within({ has: { tracing: true } })
       .send('a')
       .run('a', 'succeeded', { isTraced: !bad }),
+  restoreBringsAll: (s, bad) =>
+    s
+      .send('a')
+      .run('a', 'failed')
+      .look({ a: { state: 'available', attempts: 1 } })
+      .backUp()
+      .run('a')
+      .look({ a: 'completed' })
+      .rewind()
+      .look({ a: { state: 'available', attempts: bad ? 0 : 1 } }),
+  runIdOutlastsRestore: (s, bad) =>
+    s
+      .send('a')
+      .look({ a: 'available' })
+      .backUp()
+      .run('a')
+      .rewind()
+      .look({ a: 'available' })
+      .run('a', 'succeeded', bad ? { runId: 'new' } : {}),
 
   keyRunsInOrder: (s, bad) =>
     s
@@ -148,7 +184,7 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
   deadJobHoldsItsKey: (s, bad) =>
     s
       .within({ settings: { order: 'key' } })
-      .send('a', { key: 'k' })
+      .send('a', { key: 'k', attempts: 1 })
       .send('b', { key: bad ? 'k' : 'other' })
       .run('a', 'failed', { isLast: true })
       .look({ a: 'dead', b: 'blocked' })
@@ -326,6 +362,58 @@ test('each known fault names clauses that exist', () => {
 
 const breachesOf = (story: Story, clause: string) =>
   judge(story).breaches.filter(one => one.clause === clause).length
+
+const clausesBrokenBy = (story: Story) => [...new Set(judge(story).breaches.map(({ clause }) => clause))]
+
+test('a restore undoes what has followed its backup, and nothing from before that', () => {
+  const restored = (shown: Parameters<Story['look']>[0]) => {
+    const story = new Story().send('gone done dead open').act('remove', { id: 'gone' }, DONE)
+    story
+      .run('done')
+      .run('dead', 'rejected')
+      .look({ done: 'completed', dead: 'dead', open: 'available' })
+      .backUp()
+    story.act('remove', { id: 'dead' }, DONE).run('open').send('later').rewind()
+    return clausesBrokenBy(story.look({ done: 'completed', dead: 'dead', open: 'available', ...shown }))
+  }
+  assert.deepEqual(restored({}), [])
+  assert.deepEqual(restored({ gone: 'scheduled' }), ['removedJobStaysAway'])
+  assert.deepEqual(restored({ later: 'available' }), ['undoneJobStaysAway'])
+  assert.deepEqual(restored({ done: 'available' }), ['successIsConfirmed', 'restoreBringsAll'])
+  assert.deepEqual(restored({ dead: 'available' }), ['restoreBringsAll', 'deadJobStays'])
+  assert.deepEqual(restored({ open: 'completed' }), ['restoreBringsAll'])
+})
+
+test('a restored job is due as it was, and no new job gets the run id of an undone one', () => {
+  const restoredAfter = (ms: number, as: Partial<Listed> & Pick<Listed, 'state'>) => {
+    const story = new Story()
+      .send('a')
+      .look({ a: { state: 'scheduled', dueAt: 60_000 } })
+      .backUp()
+    return clausesBrokenBy(story.wait(ms).rewind().look({ a: as }))
+  }
+  assert.deepEqual(restoredAfter(60_000, { state: 'available' }), [])
+  assert.deepEqual(restoredAfter(0, { state: 'available' }), ['restoreBringsAll'])
+  assert.deepEqual(restoredAfter(0, { state: 'scheduled', dueAt: 90_000 }), ['restoreBringsAll'])
+
+  const story = new Story().look({}).backUp().send('a').run('a').rewind().send('b')
+  assert.deepEqual(clausesBrokenBy(story.run('b', 'succeeded', { runId: 'a' })), ['runIdOutlastsRestore'])
+})
+
+test('an id is free in a queue that is made again', () => {
+  const story = new Story().send('a').rewind().send('b', { id: 'a' }, { outcome: 'duplicate' })
+  assert.deepEqual(clausesBrokenBy(story), ['duplicateHasItsCause'])
+})
+
+test('a limit of running jobs holds from its change until the next', () => {
+  const breaches = (...limits: number[]) => {
+    const story = new Story().send('a b')
+    for (const maxRunning of limits) story.act('none', {}, { sets: { maxRunning } })
+    story.run('a', 'succeeded', { end: { at: 99, outcome: 'succeeded', isAborted: false } }).run('b')
+    return breachesOf(story, 'limitsOfRunningJobsHold')
+  }
+  assert.deepEqual([breaches(), breaches(1), breaches(1, 2), breaches(2, 1)], [0, 1, 0, 1])
+})
 
 test('only a retry that has taken effect on a full node excuses a child that is back', () => {
   const breaches = (room: number | null, isChanged: boolean) => {

@@ -26,6 +26,7 @@ export class Story {
   readonly #jobs = new Map<string, Job>()
   #tick = 0
   #time = 0
+  #backupAt = 0
 
   within({
     settings,
@@ -135,6 +136,18 @@ export class Story {
     return this
   }
 
+  /** The last standstill is that of a backup. */
+  backUp(): this {
+    this.#backupAt = this.#tick
+    return this
+  }
+
+  /** Without a backup the queues are made anew. */
+  rewind(): this {
+    this.events.push({ type: 'rewound', at: ++this.#tick, call: 'rewind', to: this.#backupAt })
+    return this
+  }
+
   wait(ms: number): this {
     this.#time += ms
     return this
@@ -144,6 +157,8 @@ export class Story {
     const jobs = Object.entries(shown).map(([name, one]) => ({
       name,
       id: name,
+      runId: name,
+      attempts: 0,
       waitsForChildren: false,
       key: this.#jobs.get(name)?.key ?? null,
       priority: 0,
@@ -154,6 +169,7 @@ export class Story {
     const main = {
       jobs,
       counts: {},
+      settings: {},
       isBullmq: false,
       isPaused: false,
       unread: 0,
