@@ -22,8 +22,6 @@ export const EXCUSES = {
   // Schedules and limits.
   'slow-duplicate-comes':
     'A job that was called a duplicate comes, because a slow response may be that of a repeat between two nodes, whose original takes effect later.',
-  'window-by-slow-clock':
-    "The window of a unique job ends early, because it began while the schedule's clock followed a slow controller.",
   'rate-by-jumping-clock':
     'More jobs begin than the rate allows, because a clock that is set back and forth gives a fresh burst each time.',
 
@@ -37,8 +35,6 @@ export const EXCUSES = {
     'A job is gone without the event removed, because a purge may have met it, and emits no events for single jobs.',
   'retry-in-doubt':
     'A job is unfinished in the end, because a retry or a redrive without a response may take effect after the workers have stopped.',
-  'runs-overlap-after-purge':
-    'A run that must not overlap has an attempt after a later run has begun, because a purge may have freed its id.',
   'purge-takes-record': 'An acknowledged record never runs, because a purge may have taken it.',
   'purge-spares-letter': 'A death has no dead letter, because a purge may have come before the letter.',
   'change-spares-letter':

@@ -8,7 +8,7 @@ export type Attempt = {
   readonly id: string | null
   readonly runId: string
   readonly dueAt: number
-  /** When its job was added, by the clock of some node. */
+  /** When its job was added, by the clock of its queue. */
   readonly addedAt: number
   /** It was acquired between these times. */
   readonly askedAt: number
@@ -28,8 +28,6 @@ const isRun = ({ value }: Attempt): boolean => value.startsWith('repeat')
 export class ControlInvariants {
   readonly attempts: Attempt[] = []
   readonly #rules: ControlRules
-  /** By how much the clocks of schedules were behind those of their nodes, in each stretch of time. */
-  readonly lags: { readonly from: number; readonly to: number; readonly ms: number }[] = []
   /** By run ids: when the removal was confirmed. */
   readonly #removed = new Map<string, number>()
   /** The due times that the schedule has named for the repeating job whose runs may overlap. */
@@ -96,8 +94,11 @@ export class ControlInvariants {
     return value === undefined ? null : `the unique job "${value}" has not come`
   }
 
-  /** Checks the jobs of each id, once all have come. Returns how often an id was taken again. `offsetOf`: of a unique job in the queue's log. */
-  checkRuns(offsetOf: (value: string) => number): number {
+  /**
+   * Checks the jobs of each id, once all have come. Returns how often an id was taken again. `offsetOf`: of a unique job in the queue's
+   * log. `lagMs`: the most by which the queue's clock has been behind that of the world, on which acceptances are timed.
+   */
+  checkRuns(offsetOf: (value: string) => number, lagMs: number): number {
     const { windowMs, skewMs } = this.#rules
     const rankOf = (attempt: Attempt): number => (isRun(attempt) ? attempt.dueAt : offsetOf(attempt.value))
     let again = 0
@@ -107,25 +108,16 @@ export class ControlInvariants {
       for (const [i, before] of jobs.slice(0, -1).entries()) {
         const [first, next] = [before[0]!, jobs[i + 1]![0]!]
         const freeAt = id.startsWith('window')
-          ? this.#windowStartOf(first) + windowMs
-          : Math.min(...before.map(({ acceptedAt }) => acceptedAt))
+          ? first.addedAt + windowMs
+          : Math.min(...before.map(({ acceptedAt }) => acceptedAt)) - lagMs
         if (next.addedAt < freeAt - 2 * skewMs)
           violated(
             id === 'alone' ? 'Q9' : 'Q10',
             `${next.runId} has the id ${id} at ${next.addedAt}, which ${first.runId} takes until ${freeAt}`,
           )
-        if (id.startsWith('window'))
-          excused('window-by-slow-clock', next.addedAt < first.addedAt + windowMs - 2 * skewMs)
         if (id !== 'alone') again += 1
       }
     }
     return again
-  }
-
-  /** A window opens after the write, by the schedule's clock. That follows a slow controller, and catches up with the next one. */
-  #windowStartOf({ addedAt }: Attempt): number {
-    return this.lags
-      .filter(({ to }) => to >= addedAt)
-      .reduce((start, { from, ms }) => Math.min(start, Math.max(from, addedAt) - ms), addedAt)
   }
 }

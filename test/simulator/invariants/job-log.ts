@@ -68,12 +68,6 @@ export class JobLogInvariants {
     this.#wasRedriven = true
   }
 
-  /** In the order of their first locks. */
-  get lockedIds(): string[] {
-    this.#readSchedule()
-    return [...this.#locks.keys()]
-  }
-
   /** For each attempt that a worker gets. */
   locked({ id, addedAt, lock }: JobStatus, askedAt: number): void {
     const job = `${id} added at ${addedAt}`

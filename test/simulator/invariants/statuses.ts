@@ -36,7 +36,6 @@ export class StatusInvariants {
   readonly #now: () => number
   /** The purges that may still take effect. */
   readonly #purges = new Set<object>()
-  #wasPurged = false
   readonly #mayGoOn = new Set<string>()
   /** The run id and the due time of each job's first attempt. */
   readonly #keys = new Map<string, string>()
@@ -77,7 +76,6 @@ export class StatusInvariants {
   purging(): () => void {
     const purge = {}
     this.#purges.add(purge)
-    this.#wasPurged = true
     for (const job of this.jobs.values()) job.mayBeDropped ||= job.result === null
     return () => void this.#purges.delete(purge)
   }
@@ -104,7 +102,7 @@ export class StatusInvariants {
   /** For an attempt at a run of the repeating job, which skips while its last run is unfinished. */
   runBegan(dueAt: number, askedAt: number): void {
     const later = this.#runs.entries().find(([due, beganAt]) => due > dueAt && beganAt < askedAt)
-    if (later !== undefined && !excused('runs-overlap-after-purge', this.#wasPurged, dueAt))
+    if (later !== undefined)
       violated('Q19', `the run due at ${dueAt} has an attempt after the one due at ${later[0]} has begun`)
     if (!this.#runs.has(dueAt)) this.#runs.set(dueAt, this.#now())
   }
@@ -201,13 +199,20 @@ export class StatusInvariants {
       )
   }
 
-  /** `ids`: in the order of their first locks. */
-  checkOrder(ids: readonly string[]): void {
-    const firsts = ids.flatMap(id => (this.jobs.has(id) ? [{ id, ...this.jobs.get(id)! }] : []))
-    for (const [i, passing] of firsts.entries()) {
-      const passed = firsts
-        .slice(i + 1)
-        .find(job => job.delayMs === 0 && job.priority <= passing.priority && job.addedAt < passing.sentAt)
+  /** For when all events are read. Those of one transaction have the same first part of their cursors, and its jobs begin together. */
+  checkOrder(): void {
+    const firsts = [...this.jobs].flatMap(([id, job]) => {
+      const first = job.events.find(({ event }) => event === 'active')
+      return first === undefined ? [] : { id, ...job, beganIn: Number.parseInt(first.cursor, 10) }
+    })
+    for (const passing of firsts) {
+      const passed = firsts.find(
+        ({ beganIn, delayMs, priority, addedAt }) =>
+          beganIn > passing.beganIn &&
+          delayMs === 0 &&
+          priority <= passing.priority &&
+          addedAt < passing.sentAt,
+      )
       if (passed !== undefined)
         violated(
           'Q16',

@@ -25,7 +25,6 @@ const HOUR_MS = 3_600_000
 const TIMEOUT_MS = 8_000
 /** A slower response may have met a repeat between two nodes, whose original can still take effect. */
 const PROMPT_MS = 200
-const LOOK_EVERY_MS = 50
 const REPEATS = { overlapping: 'allow', alone: 'skip' } as const
 
 /** A queue with limits, with unique and repeating jobs, and with an operator who removes and retries single ones. */
@@ -52,17 +51,6 @@ export class Controls extends QueueLayer {
     this.loop('sending', 600, () => this.#declare())
     this.loop('sending', 600, () => this.#remove())
     for (let i = 0; i < 3; i++) this.loop('working', 0, client => this.#work(client))
-    this.#noteLags()
-  }
-
-  /** Notes the lag of the schedules' clocks. It may have begun at the last look, and may last until the next one. */
-  #noteLags(): void {
-    const { world, timeline } = this.run
-    const ms = Math.max(
-      ...world.machines.map(({ process }) => process?.broker?.clusterView.clockAheadMs ?? 0),
-    )
-    this.#judge.lags.push({ from: this.#now - LOOK_EVERY_MS, to: this.#now + LOOK_EVERY_MS, ms })
-    if (this.phase !== 'drained') timeline.after(LOOK_EVERY_MS, () => this.#noteLags())
   }
 
   get #now(): number {
@@ -214,7 +202,7 @@ export class Controls extends QueueLayer {
       values.includes(value)
         ? values.indexOf(value)
         : violated('Q3', `"${value}" has run, and is not committed`)
-    if (this.#judge.checkRuns(offsetOf) > 0) this.run.coverage.add('idsFreed')
+    if (this.#judge.checkRuns(offsetOf, this.#skew.lagMs) > 0) this.run.coverage.add('idsFreed')
   }
 
   async #retryWaiting(): Promise<void> {

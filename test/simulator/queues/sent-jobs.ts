@@ -228,7 +228,7 @@ export class SentJobs extends QueueLayer {
         this.#judge.checkEnd(id, jobs[i]!)
       }
     }
-    this.#judge.checkOrder(this.#log.lockedIds)
+    this.#judge.checkOrder()
   }
 
   async #runByPriority(): Promise<void> {

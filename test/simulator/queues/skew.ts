@@ -34,8 +34,13 @@ export class QueueSkew {
 
   /** A time that a queue has stored until now may end earlier by so much. */
   get ms(): number {
+    return skewMsOf(this.#run) + this.lagMs
+  }
+
+  /** The most by which it has been behind the world so far. */
+  get lagMs(): number {
     this.#look()
-    return skewMsOf(this.#run) + this.#lagMs
+    return this.#lagMs
   }
 
   #look(): void {

@@ -11,3 +11,19 @@ test('the judge of events lets a dead job run only after the event waiting, also
   for (const event of ['active', 'added', 'failed']) assert.throws(() => hear(event), /Q17/)
   for (const event of ['waiting', 'active']) hear(event)
 })
+
+test('it refuses a job that begins before a more urgent and earlier one, unless one transaction begins both', () => {
+  const check = (cursorOfUrgent: string): void => {
+    let now = 0
+    const judge = new StatusInvariants(() => ++now)
+    for (const [priority, id] of ['urgent', 'other'].entries()) {
+      judge.sending(id, { priority, delayMs: 0, attemptsMax: 1 })
+      judge.added(id)
+      for (const event of ['added', 'active'])
+        judge.heard({ id, event, cursor: id === 'urgent' ? cursorOfUrgent : '7-0' } as never)
+    }
+    judge.checkOrder()
+  }
+  check('7-1')
+  assert.throws(() => check('8-0'), /Q16/)
+})
