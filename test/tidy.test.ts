@@ -16,15 +16,21 @@ const MAY_IMPORT = new Map<string, readonly string[]>()
 const PURE: string[] = []
 const GROUPS = ['shared', 'metadata-node', 'storage-node', 'clients']
 /** A room that has rooms of its own. */
-const DELIVERY = 'storage-node/delivery'
-for (const group of [...GROUPS, DELIVERY]) {
+const JOBS = 'storage-node/jobs'
+const OF_ALL_JOBS = ['../broker', '../delivery', '../attempts']
+for (const group of [...GROUPS, JOBS]) {
   const table = architecture.split(`\n## ${group}\n`)[1]!.split('\n## ')[0]!
-  for (const [, name, what, imports] of table.matchAll(/^\| `([\w-]+)\/` \| (.*) \| (.*) \|$/gm)) {
-    const named = imports === 'nothing' ? [] : imports!.split(', ').map(one => `${group}/${one}`)
-    for (const one of named)
-      assert.ok(MAY_IMPORT.has(one), `ARCHITECTURE.md: ${name} must stand below ${one}`)
-    MAY_IMPORT.set(`${group}/${name}`, named)
-    if (what!.endsWith('Pure')) PURE.push(`${group}/${name}`)
+  for (const [, name, what, imports] of table.matchAll(/^\| `([\w/-]+)\/` \| (.*) \| (.*) \|$/gm)) {
+    const isPure = what!.endsWith('Pure')
+    const named = [
+      ...(imports === 'nothing' ? [] : imports!.split(', ')),
+      ...(group === JOBS && !isPure ? OF_ALL_JOBS : []),
+    ]
+    MAY_IMPORT.set(
+      `${group}/${name}`,
+      named.map(one => posix.join(group, one)),
+    )
+    if (isPure) PURE.push(`${group}/${name}`)
   }
 }
 
@@ -39,14 +45,13 @@ function mayImport(room: string, other: string): boolean {
 /** Harmless modules: checksums, encodings and path names do no input or output. */
 const NODE_EVERYWHERE = ['node:zlib', 'node:path', 'node:util', 'node:buffer']
 
+/** The longest first, since a room may lie within another. */
+const ROOMS = [...MAY_IMPORT.keys()].sort((a, b) => b.length - a.length)
+
 function roomOf(file: string): string {
   const [, first, second] = file.split('/')
-  return GROUPS.includes(first!) ? `${first}/${second}` : first!
-}
-
-function innerRoomOf(file: string): string | null {
-  const folders = file.split('/').slice(1, -1)
-  return roomOf(file) === DELIVERY && folders.length > 2 ? folders.slice(0, 3).join('/') : null
+  if (!GROUPS.includes(first!)) return first!
+  return ROOMS.find(room => file.startsWith(`src/${room}/`)) ?? `${first}/${second}`
 }
 
 /** Returns the imports of a file. `valuesOnly` leaves out types, which do not exist at run time. */
@@ -60,18 +65,26 @@ function importsOf(file: string, valuesOnly = false): string[] {
 
 test('every room imports only the rooms below it', () => {
   const rooms = new Set(files.map(roomOf).filter(room => room.includes('/')))
-  for (const file of files) if (innerRoomOf(file) !== null) rooms.add(innerRoomOf(file)!)
   assert.deepEqual([...rooms].sort(), [...MAY_IMPORT.keys()].sort())
-  assert.equal(PURE.length, 6)
+  assert.equal(PURE.length, 8)
   for (const file of files) {
     for (const target of importsOf(file).filter(name => name.startsWith('.'))) {
       const imported = posix.join(dirname(file), target)
       assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
-      const inner = innerRoomOf(file)
-      if (inner !== null && roomOf(imported) === DELIVERY)
-        assert.ok(mayImport(inner, innerRoomOf(imported) ?? DELIVERY), `${file} may not import ${imported}`)
     }
   }
+})
+
+test('no room may import itself by way of others', () => {
+  const visit = (room: string, path: readonly string[]): void => {
+    assert.ok(!path.includes(room), `ARCHITECTURE.md has a cycle: ${[...path, room].join(' > ')}`)
+    if (done.has(room)) return
+    for (const other of MAY_IMPORT.get(room) ?? assert.fail(`ARCHITECTURE.md has no row for ${room}`))
+      visit(other, [...path, room])
+    done.add(room)
+  }
+  const done = new Set<string>()
+  for (const room of ROOMS) visit(room, [])
 })
 
 /** The tools in `test/`, each with the other tools that may import it. */
@@ -190,33 +203,19 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
 
-test('only the wiring imports what carries jobs through a topic', () => {
-  const importing = files.filter(file => importsOf(file).some(name => /(^|\/)on-topic\//.test(name)))
-  assert.deepEqual(importing.sort(), [`src/${DELIVERY}/jobs.ts`, `src/${DELIVERY}/leader/job-leader.ts`])
+test('of the jobs, only their migration knows share groups', () => {
+  const knowing = ROOMS.filter(
+    room => room.startsWith(JOBS) && MAY_IMPORT.get(room)!.some(other => /\/share/.test(other)),
+  )
+  assert.deepEqual(knowing, [`${JOBS}/migration`])
 })
 
 test('only the table knows how the turn of a row is packed', () => {
-  const outside = files.filter(file => /^src\/storage-node\/(?!queues\/table\/)/.test(file))
+  const outside = files.filter(file => /^src\/storage-node\/(?!jobs\/rules\/table\/)/.test(file))
   const unpacks = /import \{[^}]*\b(numberOf|MARK_SETS)\b[^}]*\} from '[^']*table\/turn\.ts'/
   assert.deepEqual(
     outside.filter(file => unpacks.test(readFileSync(join(root, file), 'utf8'))),
     [],
-  )
-})
-
-test('only the sources of jobs and the older routes read jobs by their positions', () => {
-  // A job of a direct queue has no position, and the retry of a tracked one has another.
-  const byPosition = /\bqueues\s*\.(unfinished|jobs)\(|routes\.listJobs(AtStorage)?\b/
-  const readers = files.filter(file => byPosition.test(readFileSync(join(root, file), 'utf8')))
-  // A dead letter is a record of the dead-letter queue, and `dmq/testing` promises the order of partitions and offsets.
-  assert.deepEqual(
-    readers.filter(file => !/\/jobs\/(sources|dead)\/|older-|^src\/testing\//.test(file)).sort(),
-    [
-      // The route that lists by offset, its handler, and its relay.
-      'src/metadata-node/rest-api/metadata-api.ts',
-      'src/storage-node/jobs/queue-jobs.ts',
-      'src/storage-node/rest-api/endpoints/queues.ts',
-    ],
   )
 })
 

@@ -24,9 +24,12 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   'src/clients/copy/': ['cluster', 'copy', 'releases', 'schemas', 'security', 'simulator', 'tiers'],
   'src/clients/queue-library/': JOBS,
   'src/shared/schemas/': ['cli', 'releases', 'schemas'],
-  'src/storage-node/delivery/': JOBS,
-  'src/storage-node/jobs/': JOBS,
-  'src/storage-node/queues/': JOBS,
+  ...Object.fromEntries(
+    ['attempts', 'delayed-records', 'delivery', 'jobs', 'share-groups', 'shares', 'wiring'].map(room => [
+      `src/storage-node/${room}/`,
+      JOBS,
+    ]),
+  ),
   'src/storage-node/registry/': ['copy', 'releases', 'schemas', 'simulator'],
   'docs/': ['docs', 'testing'],
   'README.md': ['docs'],

@@ -3,17 +3,15 @@
 import { bodyIn } from '../shared/base/body-text.ts'
 import { printable } from '../shared/base/printable.ts'
 import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
-import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
-import type { JobView, ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
-import { phaseOf } from '../shared/protocol/rest/older-words.ts'
+import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/schedule-headers.ts'
+import { foundJobOf } from '../shared/protocol/rest/found-job.ts'
+import type { ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
 import { whyStopped } from '../shared/protocol/rest/queue-counts.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
-import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
+import { RUN_HEADER } from '../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../shared/protocol/rest/status-schemas.ts'
-import { foundJobOf } from '../shared/protocol/rest/tracked-as-found.ts'
-import { RUN_HEADER } from '../shared/protocol/rest/tracked-limits.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10
@@ -43,30 +41,12 @@ function contentOf({ key, value, headers: all }: Texts, usualId: string): JobCon
   return { id: all[SCHEDULE_HEADERS.id] ?? usualId, key, value: bodyIn(value ?? ''), headers }
 }
 
-/** `whole`: its record, if the list has only the beginning. */
-export function unfinishedJobOf(job: JobView, whole: Texts | undefined): UnfinishedJob {
-  const { partition, offset, state, deliveryCount, until, failure, record } = job
-  const texts = whole ?? textsOf(record ?? { key: null, value: null, headers: [] })
+export function unfinishedJobOf(status: JobStatus): UnfinishedJob {
+  const { id, phase, attempts, dueAt, reason } = foundJobOf(status)
   return {
-    ...contentOf(texts, `${partition}-${offset}`),
-    phase: phaseOf({ state }) as UnfinishedJob['phase'],
-    attempts: deliveryCount,
-    dueAt: state === 'waiting' ? until : null,
-    reason: failure,
-  }
-}
-
-export function scheduledJobOf(job: ScheduleView['jobs'][number]): UnfinishedJob {
-  const content = contentOf(textsOf(job), textOf(job.id) ?? '')
-  return { ...content, phase: 'scheduled', attempts: 0, dueAt: job.dueAt, reason: null }
-}
-
-export function trackedJobOf(status: JobStatus, now: number): UnfinishedJob {
-  const { phase, attempts, dueAt, reason } = foundJobOf(status, now)
-  return {
-    ...contentOf(textsOf(status.data!), status.id),
+    ...contentOf(textsOf(status.data!), id!),
     phase: phase as UnfinishedJob['phase'],
-    attempts: attempts!,
+    attempts,
     dueAt,
     reason,
   }
@@ -82,12 +62,7 @@ export function deadLetterOf({ key, value, headers: all }: StoredRecord): DeadLe
 }
 
 /** Lists the jobs that are left, and says what would move them. */
-export function whyUnfinished(
-  view: QueueView,
-  schedule: ScheduleView | null,
-  all: readonly UnfinishedJob[],
-  now: number,
-): string {
+export function whyUnfinished(view: QueueView, all: readonly UnfinishedJob[], now: number): string {
   const jobs = all.filter(({ phase, dueAt }) => phase !== 'scheduled' || dueAt! <= now)
   const causes = [
     !view.isComplete && 'A partition has no leader.',
@@ -105,7 +80,7 @@ export function whyUnfinished(
     view.running > 0 && 'A handler has not returned, or its worker is gone and its lock has not ended.',
     jobs.some(({ phase }) => phase === 'retrying') &&
       'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
-    schedule?.fault,
+    view.schedule?.fault,
     view.letterFault,
   ]
   const lines = jobs.slice(0, SHOWN_MAX).map(job => `  ${printable(lineOf(job, now))}`)

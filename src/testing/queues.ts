@@ -3,14 +3,13 @@ import { HttpClient } from '../shared/io/http-client.ts'
 import { callNode } from '../shared/protocol/rest/client/call.ts'
 import { asFailure, RequestFailed } from '../shared/protocol/rest/client/request-failed.ts'
 import { READY_MAX } from '../shared/protocol/rest/job-limits.ts'
-import { type JobView, LISTED_MAX } from '../shared/protocol/rest/letter-schemas.ts'
+import { LISTED_MAX } from '../shared/protocol/rest/letter-schemas.ts'
 import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
 import type { PartsArgument } from '../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../shared/protocol/rest/route.ts'
-import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
-import { WAITING_CHILDREN } from '../shared/protocol/rest/tracked-limits.ts'
-import { deadLetterOf, scheduledJobOf, trackedJobOf, unfinishedJobOf, whyUnfinished } from './job-views.ts'
+import { WAITING_CHILDREN } from '../shared/protocol/rest/status-limits.ts'
+import { deadLetterOf, unfinishedJobOf, whyUnfinished } from './job-views.ts'
 import { claimsFor } from './secure.ts'
 import type { DeadLetter, QueueOptions, RecordsQuery, StoredRecord, UnfinishedJob, Within } from './types.ts'
 import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
@@ -57,33 +56,7 @@ export class Queues {
   }
 
   async jobs(queue: string): Promise<UnfinishedJob[]> {
-    const view = await this.#whenRead(queue)
-    // A job that moves from the schedule to the queue meanwhile is then seen twice, and not never.
-    const scheduled = ((await this.#schedule(view, LISTED_MAX))?.jobs ?? []).map(scheduledJobOf)
-    const listed: JobView[] = []
-    for (const partition of new Set(view.partitions.map(one => one.partition)))
-      for (let from = 0, hasMore = true; hasMore; from = (listed.at(-1)?.offset ?? 0) + 1) {
-        const query = { partition, from, limit: LISTED_MAX }
-        const page = await this.#ask(routes.listJobsAtStorage, { params: { groupId: queue }, query })
-        listed.push(...page.jobs)
-        hasMore = page.hasMore
-      }
-
-    const cut = new Set(listed.filter(({ record }) => record?.isCut).map(({ topic }) => topic))
-    const whole = new Map<string, StoredRecord>()
-    for (const topic of cut)
-      for (const record of await this.#parts.records(topic, {}))
-        whole.set(`${topic} ${record.partition} ${record.offset}`, record)
-    const jobs = listed.map(job =>
-      unfinishedJobOf(job, whole.get(`${job.topic} ${job.partition} ${job.offset}`)),
-    )
-    const tracked = await this.#tracked(view)
-    const ids = new Set(tracked.map(({ id }) => id))
-    return [
-      ...jobs.filter(({ id }) => !ids.has(id)),
-      ...tracked,
-      ...scheduled.filter(({ id }) => !ids.has(id)),
-    ]
+    return this.#unfinished(await this.#whenRead(queue))
   }
 
   /** A test expects the jobs of the events that it has just written. A subscription that has enough jobs reads no more. */
@@ -101,7 +74,7 @@ export class Queues {
   }
 
   /** In the order in which jobs move. */
-  async #tracked({ name: groupId, tracked }: QueueView): Promise<UnfinishedJob[]> {
+  async #unfinished({ name: groupId, tracked }: QueueView): Promise<UnfinishedJob[]> {
     const all = new Map<string, UnfinishedJob>()
     for (const state of tracked === undefined
       ? []
@@ -115,19 +88,14 @@ export class Queues {
       for (let from = 0, count = 1; count > 0; from += count) {
         const body = { page: { state, from, limit: LISTED_MAX }, withData: true }
         const { jobs } = await this.#ask(routes.readTrackedJobsAtStorage, { params: { groupId }, body })
-        for (const job of jobs) all.set(job!.id, trackedJobOf(job!, this.#parts.now()))
+        for (const job of jobs) all.set(job!.id, unfinishedJobOf(job!))
         count = jobs.length
       }
     return [...all.values()]
   }
 
   drained(queue: string, within: Within): Promise<void> {
-    return this.#until(queue, 'drained', within, async view => {
-      if (view.lag > 0) return false
-      // A tracked job waits for its retry in the schedule, and its status may be a moment behind a share consumer.
-      const left = await this.#tracked(view)
-      return left.every(({ phase }) => phase === 'scheduled')
-    })
+    return this.#until(queue, 'drained', within, view => view.lag === 0)
   }
 
   idle(queue: string, within: Within): Promise<void> {
@@ -149,7 +117,7 @@ export class Queues {
     queue: string,
     what: string,
     { withinMs = WITHIN_MS }: Within,
-    isDone: (view: QueueView) => boolean | Promise<boolean>,
+    isDone: (view: QueueView) => boolean,
   ): Promise<void> {
     const look = async (): Promise<string | null> => {
       // A view counts the schedule before the queue, so a job that moves meanwhile is not missed.
@@ -157,7 +125,7 @@ export class Queues {
       const { count, nextDueAt, nextRunAt } = view.schedule ?? {}
       if (count === null || [nextDueAt, nextRunAt].some(at => at != null && at <= this.#parts.now()))
         return null
-      return view.isComplete && (await isDone(view)) ? view.partitions.map(({ end }) => end).join() : null
+      return view.isComplete && isDone(view) ? view.partitions.map(({ end }) => end).join() : null
     }
     await until(
       async () => {
@@ -167,9 +135,8 @@ export class Queues {
       withinMs,
       async () => {
         const view = await this.#view(queue)
-        const schedule = await this.#schedule(view)
         const jobs = await this.jobs(queue)
-        const why = whyUnfinished(view, schedule, jobs, this.#parts.now())
+        const why = whyUnfinished(view, jobs, this.#parts.now())
         return `queue ${queue} is not ${what}: ${why}\n${this.#parts.nodes.lastLogLines}`
       },
     )
@@ -183,11 +150,6 @@ export class Queues {
 
   #view(queue: string): Promise<QueueView> {
     return this.#ask(routes.describeQueueAtStorage, { params: { groupId: queue } })
-  }
-
-  /** Null: the queue has none. */
-  async #schedule({ schedule }: QueueView, limit?: number): Promise<ScheduleView | null> {
-    return schedule && this.#ask(routes.showSchedule, { params: { topic: schedule.topic }, query: { limit } })
   }
 
   /** Asks the nodes of the route's kind in turn, until one gives an answer that holds. */

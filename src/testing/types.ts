@@ -80,22 +80,22 @@ export type QueueOptions = {
   readonly topic?: string | false
   /** `earliest`, `latest`, a time ago such as `7d`, a time in ISO 8601, or a consumer group. Default: `earliest`. */
   readonly from?: string | { readonly group: string }
-  /** True: each job gets a status, at the latest when a worker takes it. */
-  readonly track?: boolean
-  /** False: the jobs are records of the queue's topic, and have fewer features. */
-  readonly direct?: boolean
-  /** Further configs of the share group. */
+  /** @deprecated Every job has a status. */
+  readonly track?: true
+  /** @deprecated It is true of every queue. */
+  readonly direct?: true
+  /** Further configs of the queue. */
   readonly config?: Readonly<Record<string, string>>
   // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
   /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
   readonly where?: string | undefined
   /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
   readonly keyBy?: string | undefined
-  /** The partitions of a new topic. Default: num.partitions of the cluster, or 1 if the queue has a rate or a limit of running jobs. */
+  /** The partitions of a new topic. Default: num.partitions of the cluster. */
   readonly partitions?: number | undefined
   /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** The attempts of a job before it is dead. Default: 20, or 5 if the queue is not direct. */
+  /** The attempts of a job before it is dead. Default: 20. */
   readonly attempts?: number | undefined
   /** The lock duration (visibility timeout): a job is redelivered if its worker is silent for this long. In milliseconds. Default: 30 s. */
   readonly lockMs?: number | undefined
@@ -103,7 +103,7 @@ export type QueueOptions = {
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
   /** The first retry delay. In milliseconds. Default: 2 s. */
   readonly backoffMs?: number | undefined
-  /** The longest retry delay. In milliseconds. Default: 5 min, or 1 min if the queue is not direct, and no less than the first. */
+  /** The longest retry delay. In milliseconds. Default: 5 min, and no less than the first. */
   readonly backoffMaxMs?: number | undefined
   /** With key, the jobs of one key run one after the other. Default: none. */
   readonly order?: 'none' | 'key' | undefined
@@ -148,9 +148,9 @@ export type JobContent = {
 }
 
 export type UnfinishedJob = JobContent & {
-  /** `retrying`: in a backoff. `blocked`: behind an earlier job with its key. `dead`: its dead letter is being written. */
-  readonly phase: 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'dead'
-  /** Attempts so far. In a direct queue, one whose lock has expired does not count. */
+  /** `retrying`: in a backoff. `blocked`: behind an earlier job with its key. */
+  readonly phase: 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked'
+  /** Attempts so far. One whose lock has expired does not count. */
   readonly attempts: number
   /** Of a job that is scheduled or retrying: epoch milliseconds by the cluster's clock. */
   readonly dueAt: number | null

@@ -102,8 +102,8 @@ test('job wait goes on at another storage node when its own stops', async t => {
   await own.dmq('job', 'send', 'waits', '--value', '1', '--id', 'report')
   const isWaiting = Promise.withResolvers<number>()
   for (const [i, { jobs }] of own.nodes.running.entries()) {
-    const events = jobs.tracked.events.bind(jobs.tracked)
-    t.mock.method(jobs.tracked, 'events', (...given: Parameters<typeof events>) => {
+    const events = jobs.leaders.events.bind(jobs.leaders)
+    t.mock.method(jobs.leaders, 'events', (...given: Parameters<typeof events>) => {
       if (given[1].waitMs > 0) isWaiting.resolve(i + 1)
       return events(...given)
     })

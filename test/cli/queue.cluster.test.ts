@@ -33,7 +33,7 @@ describe('dmq queue', () => {
     assert.equal(
       await queue('create', 'mails', '--attempts', '3', '--lock', '1h', '--backoff-max', '10m'),
       'queue mails created; new topics: dlq.mails, mails, mails.scheduled\n' +
-        'a failing job gets 3 attempts over about 7 seconds, and then goes to dlq.mails. --attempts and --backoff-max change that. ' +
+        'a failing job gets 3 attempts over about 7 seconds, and then is dead. --attempts and --backoff-max change that. ' +
         "A job's own attempts and backoff come first, and a job of BullMQ always has its own\n",
     )
     assert.equal(await job('send', 'mails', '-k', 'ada', '--value', 'hi\x1b[2J'), '1 job sent to mails\n')

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { UNFINISHED_MAX } from '../../src/storage-node/queues/share-partition.ts'
+import { UNFINISHED_MAX } from '../../src/storage-node/shares/share-partition.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { workShared } from '../harness/kafka/share-worker.ts'
 import { kafkaPort, knownToAll, prepareKafkaCluster } from '../harness/kafka-cluster.ts'

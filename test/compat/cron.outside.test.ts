@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
-import {
-  nextRunAfter,
-  runsFrom,
-  type Timing,
-} from '../../src/storage-node/delivery/schedule/times/run-times.ts'
+import { nextRunAfter, runsFrom, type Timing } from '../../src/storage-node/jobs/repeating/times/run-times.ts'
 import { unlessInstalled } from '../harness/installed.ts'
 
 const runsAfter = (timing: Timing, after: number, count: number) =>

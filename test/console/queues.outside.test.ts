@@ -307,6 +307,14 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.deepEqual([lag.length > 0, failedRate.length], [true, lag.length])
   })
 
+  test('the record of a dead letter offers a retry', async () => {
+    await using visit = await Visit.open(browser, cluster.url, 'topics/dlq.hooks?record=0:7')
+    await visit.press('Retry')
+    await visit.sees(/dmq job retry hooks --run 0-7/)
+    await visit.press('Retry')
+    await visit.sees(/The job is available again/)
+  })
+
   test('dead jobs are removed by their reason', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'queues/hooks/jobs?state=dead&reason=refused')
     await visit.press('Remove all matches')
@@ -314,7 +322,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.fill({ 'Type hooks to confirm': 'hooks' })
     await visit.press('Remove')
     await visit.sees(/1,000 jobs removed.*No job matches/s)
-    assert.equal((await scene.describe('hooks')).dead, 3_999)
+    assert.equal((await scene.describe('hooks')).dead, 3_998)
   })
 
   test('a selection, all matches and a whole state are changed, and no other job', async () => {

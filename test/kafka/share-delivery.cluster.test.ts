@@ -5,7 +5,7 @@ import { describe, test } from 'node:test'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import type { NewRecord } from '../../src/shared/protocol/kafka/records.ts'
 import type { GroupShard } from '../../src/storage-node/coordinators/groups/group-shard.ts'
-import { UNFINISHED_MAX } from '../../src/storage-node/queues/share-partition.ts'
+import { UNFINISHED_MAX } from '../../src/storage-node/shares/share-partition.ts'
 import { alterShareGroupOffsets, deleteGroups } from '../harness/kafka/apis.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'
 import { batch, CODECS, HOUR_MS, record } from '../harness/kafka/requests.ts'
@@ -110,7 +110,7 @@ describe('share consumers and the log', () => {
     const acceptances = []
     for (const [topic, member] of Object.entries(members)) {
       acceptances.push(member.tryTo('accept', taken.get(member)!))
-      const share = jobs.delivery.loaded({ group: 'lined', topicId: image.topic(topic)!.id, partition: 0 })!
+      const share = jobs.shares.loaded({ group: 'lined', topicId: image.topic(topic)!.id, partition: 0 })!
       await until(`${topic} is stalled`, async () => !share.isDelivering)
     }
     stuck.mock.restore()

@@ -185,7 +185,9 @@ describe('share groups at two brokers', () => {
       'share.record.lock.duration.ms': 1_000,
     })
     const key = { group: 'slow', ...place }
-    const { delivery } = cluster.nodes.running.find(({ broker }) => broker.clusterView.brokerId === 1)!.jobs
+    const { shares: delivery } = cluster.nodes.running.find(
+      ({ broker }) => broker.clusterView.brokerId === 1,
+    )!.jobs
     const share = await until('the share is loaded', async () => {
       await delivery.share(key, true)
       return delivery.loaded(key)

@@ -141,8 +141,9 @@ describe('one job', () => {
     let isLost = false
     let hasArrived = false
     relay.fate = ({ answer = '' }) => {
+      const mayPass = isLost && hasArrived
       isLost ||= answer.includes('dueAt')
-      return isLost && !hasArrived ? 'drop' : 'pass'
+      return isLost && !mayPass ? 'drop' : 'pass'
     }
     const moving = queue
       .reschedule(delayed, { delayMs: 0 })

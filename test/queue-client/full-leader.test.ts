@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OwnChildren } from '../../src/clients/queue-library/tracked/children.ts'
+import { OwnChildren } from '../../src/clients/queue-library/jobs/children.ts'
 import { chosenVerdict } from '../../src/clients/queue-library/verdicts.ts'
 
 const status = { id: 'parent', lock: 1, position: { partition: -1, offset: 0 } }

@@ -104,7 +104,7 @@ test('dmq explain names the other readers of the topic, and share consumers are 
   const joining = { groupId: name, memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: [name] }
   assert.match(
     (await client.ask(shareGroupHeartbeat, 1, joining)).errorMessage!,
-    /is a .*queue.*Choose another group id/,
+    /is a .*queue.*choose another group id/,
   )
 })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { type Job, type Queue, Reject, type SendOptions } from '../../src/clients/queue-library/index.ts'
-import { outcomeOfRun, outcomesQueryOf } from '../../src/shared/protocol/rest/client/repeat-calls.ts'
+import { outcomesQueryOf } from '../../src/shared/protocol/rest/client/repeat-calls.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
@@ -351,7 +351,7 @@ describe('repeating jobs', () => {
       const told = await served(() =>
         ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?${query}`),
       )
-      return outcomeOfRun(lastRun, told.jobs[0], told)
+      return told.jobs[0].outcome
     }
     await until('it is dead', async () => (await outcome()) === 'dead')
     await cluster.advance(8 * DAY_MS)
@@ -384,15 +384,16 @@ describe('repeating jobs', () => {
     const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
     assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
 
-    // A copy under another name has repeating jobs of a queue that is not there.
-    await served(() =>
-      ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
-    )
+    // `dmq-queue` 0.8 has defined those of a further queue in the schedule of its topic.
+    const { body } = await ask('PUT', atSchedule(first, '/repeats'), {
+      name: 'old',
+      queue: second.name,
+      value: '1',
+      ...daily,
+    })
+    assert.match(body.error.message, /upgrade dmq-queue/)
     await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
-    assert.deepEqual(
-      [await namesOf(first), await first.stopRepeating('orphan')],
-      [['nightly', 'orphan'], true],
-    )
+    assert.deepEqual(await namesOf(first), ['nightly'])
   })
 
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {

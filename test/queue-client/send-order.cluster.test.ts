@@ -62,7 +62,7 @@ test('send order: of many cancels and delayed jobs of one id, the last job stays
   assert.deepEqual(await scene.valuesIn(queue.name), [49])
 })
 
-test('send order: calls that have waited behind one which found no cluster fail with it, and a signal ends their wait', async () => {
+test('send order: calls that find no cluster fail together, and a signal ends its own at once', async () => {
   const name = await scene.newQueue()
   const relay = await scene.relay()
   relay.fate = () => 'hold'
@@ -76,8 +76,8 @@ test('send order: calls that have waited behind one which found no cluster fail 
   ].map(failureOf)
   abort.abort()
   assert.equal((await Promise.race(calls)).code, 'ABORTED')
-  for (const { code, message, mayBeStored } of await Promise.all(calls.slice(2))) {
-    assert.deepEqual([code, mayBeStored], ['UNREACHABLE', false])
-    assert.match(message, /^it has waited for an earlier call, and is not stored/)
-  }
+  assert.deepEqual(
+    (await Promise.all(calls)).map(({ code }) => code),
+    ['UNREACHABLE', 'ABORTED', 'UNREACHABLE', 'UNREACHABLE'],
+  )
 })

@@ -107,7 +107,7 @@ test('send: a queue that does not exist is named, with the command that creates 
   for (const options of [{}, { delay: '1h' }])
     assert.match(
       (await failureOf(queue.send(1, options))).message,
-      /no queue nowhere.*dmq queue create nowhere/,
+      /no queue "nowhere".*dmq queue create nowhere/,
     )
 })
 

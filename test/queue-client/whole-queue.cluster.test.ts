@@ -168,7 +168,7 @@ test('manage lets a user look up, list, count, retry, remove and purge; send and
     [await queue.retry(dead!), await queue.remove(scheduled!), await queue.purge()],
     [true, true, 4],
   )
-  for (const call of [() => queue.pause(), () => queue.send('new')])
+  for (const call of [() => queue.pause(), () => queue.publish('new')])
     assert.match((await failureOf(call())).code, /AUTHORIZATION_FAILED/)
 })
 

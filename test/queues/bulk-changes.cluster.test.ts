@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { Transaction } from '../../src/storage-node/delivery/job-store/transaction.ts'
+import { LetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
+import { Transaction } from '../../src/storage-node/jobs/store/transaction.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -146,12 +147,12 @@ describe('changes of many jobs', () => {
   test('a purge of the unfinished jobs lets a dead one get its dead letter', async t => {
     const { scene } = shared
     const queue = await newQueue()
-    const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
+    const letters = LetterWriter.prototype
     const allowed = Promise.withResolvers<void>()
-    const send = letters.send.bind(letters)
-    t.mock.method(letters, 'send', (...given: Parameters<typeof send>) =>
-      allowed.promise.then(() => send(...given)),
-    )
+    const { send } = letters
+    t.mock.method(letters, 'send', function (this: LetterWriter, ...given: Parameters<typeof send>) {
+      return allowed.promise.then(() => send.apply(this, given))
+    })
     await queue.send(['dead', 'dropped'])
     const [job] = await scene.take(queue.name, 1)
     await scene.acknowledge(queue.name, { reject: [{ receipt: job!.receipt, reason: 'broken' }] })
@@ -207,11 +208,11 @@ describe('changes of many jobs', () => {
   test('jobs whose ids are taken while they wait for their dead letters get one each', async t => {
     const { scene } = shared
     const queue = await newQueue()
-    const { letters } = scene.cluster.nodes.running[0]!.jobs.delivery
+    const letters = LetterWriter.prototype
     const [made, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    const send = letters.send.bind(letters)
-    t.mock.method(letters, 'send', async (...given: Parameters<typeof send>) => {
-      const fault = await send(...given)
+    const { send } = letters
+    t.mock.method(letters, 'send', async function (this: LetterWriter, ...given: Parameters<typeof send>) {
+      const fault = await send.apply(this, given)
       made.resolve()
       return allowed.promise.then(() => fault)
     })
@@ -264,7 +265,7 @@ describe('changes of many jobs', () => {
     const { keepIfItFits } = Transaction.prototype
     let undone = 0
     t.mock.method(Transaction.prototype, 'keepIfItFits', function (this: Transaction, since: any) {
-      if (this.store !== lower.tracked().store || since.isEmpty || undone > 0)
+      if (this.store !== lower.leader().store || since.isEmpty || undone > 0)
         return keepIfItFits.call(this, since)
       undone += 1
       this.rollBack(since)
@@ -294,7 +295,7 @@ test('a purge survives the loss of its leader, and counts each job once', async 
   await queue.send(['sent since'], 'gone')
 
   // The leader stores its first write, and dies before it can tell of that.
-  const store = queue.tracked().store
+  const store = queue.leader().store
   const stored = Promise.withResolvers<void>()
 
   const committed = store.committed.bind(store)

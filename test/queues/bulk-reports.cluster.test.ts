@@ -37,18 +37,15 @@ describe('the report of a change of many jobs', () => {
   })
 })
 
-test('a retry of the dead jobs goes on at a new leader, and says that this may have spoiled its count', async () => {
+test('a retry of the dead jobs goes on at a new leader, and counts each once', async () => {
   await using cluster = await InnerCluster.start(3)
   const scene = new DeliveryScene(cluster)
   const queue = await queueIn(scene, 'mails')
   await queue.send(named('a', 600))
   await scene.kill('mails', 600)
-  const calm = await queue.changeAll(RETRY_DEAD)
-  assert.deepEqual([calm.changed, calm.mayMiscount], [600, false])
-  await scene.kill('mails', 600)
-  const { changed, mayMiscount } = await queue.changeAll(RETRY_DEAD, async request => {
+  const { changed } = await queue.changeAll(RETRY_DEAD, async request => {
     if (request === 1)
       await scene.bounce(await scene.leaderOf('mails.scheduled'), ['mails', 'mails.scheduled', 'dlq.mails'])
   })
-  assert.deepEqual([changed, mayMiscount, (await queue.phases()).available], [600, true, 600])
+  assert.deepEqual([changed, (await queue.phases()).available], [600, 600])
 })

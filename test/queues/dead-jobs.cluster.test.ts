@@ -7,7 +7,7 @@ import type { Connection, Queue, QueueSettings } from '../../src/clients/queue-l
 import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
@@ -24,7 +24,7 @@ describe('jobs and their ids', () => {
   async function queueOf(name: string, settings: QueueSettings = {}) {
     const { scene } = shared
     const queue = await connection.createQueue<any>(name, { lockMs: HOUR_MS, ...settings })
-    const inner = await directQueueIn(scene, name)
+    const inner = await queueWithLeaderIn(scene, name)
     const end = async (how: 'reject' | 'release', count: number): Promise<void> => {
       for (let left = count; left > 0; left -= 500) {
         const jobs = await scene.take(name, Math.min(500, left))
@@ -137,10 +137,10 @@ describe('jobs and their ids', () => {
       await reject(5)
       const wanted = { action: 'remove', phases: ['dead'], takesQueued: false, takesLettered: false } as any
       const step = { id: 'purge', wanted, isDryRun: false, tally: {} }
-      const { boundary } = await inner.tracked().bulkChanges.step(step)
+      const { boundary } = await inner.leader().bulkChanges.step(step)
       await queue.sendMany(numbers(3).map(i => ({ id: `${i}`, value: 'new' })))
       await reject(1)
-      assert.deepEqual((await inner.tracked().bulkChanges.step({ ...step, boundary })).tally, { dead: 5 })
+      assert.deepEqual((await inner.leader().bulkChanges.step({ ...step, boundary })).tally, { dead: 5 })
       assert.deepEqual(await valuesIn(queue, 'all'), ['new', 'new', 'new'])
     })
 
@@ -344,8 +344,8 @@ describe('jobs and their ids', () => {
     /** Resolves when the library and the command have both found the job. */
     async function waitsFor(t: TestContext, queue: Queue<any>) {
       const { cluster } = shared.scene
-      const { tracked } = cluster.nodes.running[0]!.jobs
-      const [asked, events] = [t.mock.method(tracked, 'ask').mock, t.mock.method(tracked, 'events').mock]
+      const { leaders } = cluster.nodes.running[0]!.jobs
+      const [asked, events] = [t.mock.method(leaders, 'ask').mock, t.mock.method(leaders, 'events').mock]
       const result = queue.result('doc').catch(error => error.code)
       await until('the library has read it', async () =>
         asked.calls.some(({ arguments: [call] }) => call === 'read'),

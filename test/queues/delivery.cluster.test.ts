@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { TRACKED_BODY_BYTES_MAX } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { CHANGES_BYTES_MAX } from '../../src/shared/protocol/rest/status-limits.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -54,7 +54,7 @@ describe('events as jobs, over HTTP', () => {
       ['strict/acknowledge', { accept: Array(1_001).fill(a) }, 400, /1000/],
       [
         'strict/acknowledge',
-        { reject: [{ receipt: a, reason: 'x'.repeat(TRACKED_BODY_BYTES_MAX) }] },
+        { reject: [{ receipt: a, reason: 'x'.repeat(CHANGES_BYTES_MAX) }] },
         413,
         /over the limit/,
       ],

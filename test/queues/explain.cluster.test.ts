@@ -113,7 +113,7 @@ describe('explanations and metrics of queues', () => {
     await scene.schedule('timed', 'x'.repeat(90), 0)
     await told('timed', /scheduled jobs are late.*timed, is being copied/)
     await configure('timed', { 'dmq.copy.of': null, 'max.message.bytes': 100 })
-    await told('timed', /the topic refuses 1 scheduled job.*job \\"x{90}\\"/)
+    await told('timed', /the topic refuses 1 delayed record.*job \\"x{90}\\"/)
   })
 
   test('metrics have the jobs by state at the controller, and their outcomes at the leader', async () => {

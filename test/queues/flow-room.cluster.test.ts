@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { Subscription } from '../../src/storage-node/delivery/subscription/subscription.ts'
+import { Subscription } from '../../src/storage-node/jobs/subscription/subscription.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { DeliveryScene, valuesOf } from './delivery-scene.ts'
@@ -116,7 +116,7 @@ test('a flow goes on at a node that is far beyond its limit, a thousand children
   const { scene, queue, add } = await start(t)
   const away = interceptCalls(
     t,
-    scene.cluster.nodes.running[0]!.jobs.tracked,
+    scene.cluster.nodes.running[0]!.jobs.leaders,
     'carryFlows',
     async () => UNKNOWN,
   )
@@ -143,7 +143,7 @@ test('sends that have filled the node do not keep out the records for which they
   await queue.write(['after'], 'k')
   scene.leaveRoom(t, 'ordered.scheduled', -30)
   silent.mock.restore()
-  await queue.tracked().direct.subscription.look()
+  await queue.leader().dispatch.subscription.look()
   for (const value of ['before', 'sent']) {
     const jobs = await scene.take('ordered', 1)
     assert.deepEqual(valuesOf(jobs), [value])

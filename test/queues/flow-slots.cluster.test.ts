@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { BROKER_LIMITS } from '../../src/storage-node/broker/limits.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { LEADER_CALLS } from '../../src/storage-node/delivery/leader/calls.ts'
+import { LEADER_CALLS } from '../../src/storage-node/jobs/leader/calls.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
 import { callAt } from './leader-calls.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 describe('flows between two nodes', () => {
   const shared = sharedScene(2)
@@ -16,13 +16,13 @@ describe('flows between two nodes', () => {
   /** Makes a queue for roots, and one for their children at the other node. */
   async function newQueues(name: string) {
     const { scene } = shared
-    const upper = await directQueueIn(scene, name)
+    const upper = await queueWithLeaderIn(scene, name)
     const leader = await scene.leaderOf(`${name}.scheduled`)
     let tries = 0
     const newLower = () =>
       until('a queue at the other node', async () => {
         const queue = `${name}-low${tries++}`
-        const lower = await directQueueIn(scene, queue, { maxJobsPerKey: 2 })
+        const lower = await queueWithLeaderIn(scene, queue, { maxJobsPerKey: 2 })
         return (await scene.leaderOf(`${queue}.scheduled`)) !== leader && { queue, lower }
       })
     const { queue, lower } = await newLower()
@@ -42,14 +42,14 @@ describe('flows between two nodes', () => {
   test('requests for room that get no response leave slots to other requests', async t => {
     const { upper, lower, jobs, schedule, flowOf } = await newQueues('silent')
     const end = Promise.withResolvers<void>()
-    const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
-    const { keyCapacity } = upper.tracked().flows
+    const load = t.mock.method(lower.leader().store.keys.expected, 'load', () => end.promise)
+    const { keyCapacity } = upper.leader().flows
     const asking = Array.from({ length: BROKER_LIMITS.peerRequestsMax }, (_, i) =>
       keyCapacity.take({ body: { changes: [flowOf(`${i}`)] } }),
     )
     const settled = Promise.allSettled(asking)
     await until('a request waits', async () => load.mock.callCount() > 0)
-    const read = await jobs.tracked.ask('read', schedule, { body: { ids: ['loaded'] } })
+    const read = await jobs.leaders.ask('read', schedule, { body: { ids: ['loaded'] } })
     const waiting = load.mock.callCount()
     end.resolve()
     await settled
@@ -62,8 +62,8 @@ describe('flows between two nodes', () => {
     const other = await newLower()
     await other.lower.add('loaded')
     const end = Promise.withResolvers<void>()
-    const load = t.mock.method(lower.tracked().store.keys.expected, 'load', () => end.promise)
-    const { keyCapacity } = upper.tracked().flows
+    const load = t.mock.method(lower.leader().store.keys.expected, 'load', () => end.promise)
+    const { keyCapacity } = upper.leader().flows
     const settled = Promise.allSettled(
       Array.from({ length: 8 }, (_, i) => keyCapacity.take({ body: { changes: [flowOf(`${i}`)] } })),
     )
@@ -83,18 +83,18 @@ describe('flows between two nodes', () => {
     t.after(() => end.resolve(null))
     const read = t.mock.method(LEADER_CALLS.read, 'serve', () => end.promise)
     const slots = BROKER_LIMITS.peerRequestsMax / 2
-    for (let i = 0; i <= slots; i++) void jobs.tracked.ask('read', schedule, { body: {} })
+    for (let i = 0; i <= slots; i++) void jobs.leaders.ask('read', schedule, { body: {} })
     await until('all slots are taken', async () => read.mock.callCount() === slots)
 
-    const { results } = await callAt(upper.tracked(), 'change', {
+    const { results } = await callAt(upper.leader(), 'change', {
       body: { changes: [flowOf('a'), flowOf('b')] },
     })
     assert.deepEqual(
       results.map(({ id, error }) => error?.code ?? id),
       ['a', 'KEY_IS_FULL'],
     )
-    await until('the children are there', async () => lower.tracked().store.rowOf('status', 'a2'))
-    assert.equal(await jobs.tracked.ask('flushFlows', schedule, {}), true)
+    await until('the children are there', async () => lower.leader().store.rowOf('status', 'a2'))
+    assert.equal(await jobs.leaders.ask('flushFlows', schedule, {}), true)
     assert.equal(read.mock.callCount(), slots)
   })
 })

@@ -2,16 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import type { Change } from '../../src/shared/protocol/rest/job-change-schemas.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { deliverWithinQueue } from '../../src/storage-node/delivery/flows/short-way.ts'
-import { withoutLimit } from '../../src/storage-node/delivery/job-store/capacity.ts'
-import { apply } from '../../src/storage-node/delivery/job-store/changes/changes.ts'
-import type { Store } from '../../src/storage-node/delivery/job-store/store.ts'
+import { deliverWithinQueue } from '../../src/storage-node/jobs/flows/short-way.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
+import { withoutLimit } from '../../src/storage-node/jobs/store/capacity.ts'
+import { apply } from '../../src/storage-node/jobs/store/changes/changes.ts'
+import type { Store } from '../../src/storage-node/jobs/store/store.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
 import { interceptCalls } from './leader-calls.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 import { queueIn } from './many-jobs-scene.ts'
 
 const flowIn = (queue: string, ...children: object[]) => ({
@@ -40,7 +41,7 @@ function countDelivered(store: Store, change: Change, isDue = false): Promise<nu
 
 describe('the short way of links and reports', () => {
   const shared = sharedScene(1)
-  const client = () => shared.scene.cluster.nodes.running[0]!.jobs.tracked
+  const client = () => shared.scene.cluster.nodes.running[0]!.jobs.leaders
 
   test('a parent that its own request cancels or removes gets no child that a worker could take', async () => {
     for (const [name, changes, ids] of [
@@ -48,7 +49,7 @@ describe('the short way of links and reports', () => {
       ['cancelled', [{ cancel: { id: 'p' } }], []],
       ['removed', [{ remove: { id: 'p', withDescendants: true } }], []],
     ] as const) {
-      const queue = await directQueueIn(shared.scene, name)
+      const queue = await queueWithLeaderIn(shared.scene, name)
       const { taken } = (await queue.change([flowIn(name, {}), ...changes, takeOf('1')])).at(-1)
       assert.deepEqual(valuesOf(taken.jobs), ids, name)
     }
@@ -64,7 +65,7 @@ describe('the short way of links and reports', () => {
 
   test('the success of a child whose link is not confirmed stays as a report, and the child runs once', async t => {
     const { scene } = shared
-    const queue = await directQueueIn(scene, 'unconfirmed')
+    const queue = await queueWithLeaderIn(scene, 'unconfirmed')
     const lossy = interceptCalls(t, client(), 'carryFlows', async (send, { about, items }) => {
       const response = await send()
       return about === 'links' && items.length > 0 ? UNKNOWN : response
@@ -73,7 +74,7 @@ describe('the short way of links and reports', () => {
     await queue.change([flowIn('unconfirmed', { reserves: 'untilDone', keepCompleted: { count: 0 } })])
     await scene.accept('unconfirmed', await scene.take('unconfirmed', 1))
     assert.deepEqual(
-      [await queue.states('p', 'c'), queue.tracked().store.table.count('reports')],
+      [await queue.states('p', 'c'), queue.leader().store.table.count('reports')],
       [['delayed', undefined], 1],
     )
     lossy.mock.restore()
@@ -82,7 +83,7 @@ describe('the short way of links and reports', () => {
   })
 
   test('a report that replaces a stored one does not take it, since that one may still arrive', async t => {
-    const queue = await directQueueIn(shared.scene, 'replaced')
+    const queue = await queueWithLeaderIn(shared.scene, 'replaced')
     interceptCalls(t, client(), 'carryFlows', () => UNKNOWN)
     const [, first] = await queue.change([
       flowIn('replaced', { ifFailed: 'wait' }, { id: 'other' }),
@@ -91,26 +92,27 @@ describe('the short way of links and reports', () => {
     const [child, other] = first.taken.jobs
     await queue.change([endOf(child, 'failed')])
     const [, second] = await queue.change([{ move: { id: 'c' } }, takeOf('2')])
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     assert.equal(await countDelivered(store, endOf(other, 'completed')), 1)
     assert.equal(await countDelivered(store, endOf(second.taken.jobs[0], 'completed')), 0)
   })
 
   test('a row does not take it while the outbox has an earlier one of its name', async () => {
-    const queue = await directQueueIn(shared.scene, 'due')
+    const queue = await queueWithLeaderIn(shared.scene, 'due')
     await queue.read({})
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     assert.equal(await countDelivered(store, flowIn('due', {})), 1)
     assert.equal(await countDelivered(store, flowIn('due', {}), true), 0)
   })
 
   test('a schedule that is not named after its target adds no child', async () => {
     const { scene } = shared
-    const queue = await directQueueIn(scene, 'mistyped')
+    const queue = await queueWithLeaderIn(scene, 'mistyped')
     await queue.read({})
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     await scene.retarget('mistyped.scheduled', 'elsewhere')
     await until('its leader has the new target', async () => store.queue === 'elsewhere')
-    assert.equal(await countDelivered(store, flowIn('elsewhere', {})), 0)
+    await until('it runs no queue any more', async () => queue.leader() === null)
+    await assert.rejects(countDelivered(store, flowIn('elsewhere', {})), NotLeaderOrNotReady)
   })
 })

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/schedule-headers.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
 import { callAt, interceptCall, interceptCalls } from './leader-calls.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 const FLOW_LISTS = ['links', 'reports', 'orders', 'parts', 'unborn'] as const
 
@@ -19,11 +19,11 @@ describe('the messages of a flow', () => {
   async function newFlow(settings = {}) {
     const [above, below] = ['above', 'below'].map(name => `${name}-${++flows}`) as [string, string]
     const [upper, lower] = await Promise.all(
-      [above, below].map(name => directQueueIn(shared.scene, name, settings)),
+      [above, below].map(name => queueWithLeaderIn(shared.scene, name, settings)),
     )
     const child = (id: string, value = id) => ({ queue: below, id, value, keepCompleted: { count: 0 } })
     const rowsOf = (queue: typeof upper) =>
-      FLOW_LISTS.reduce((sum, list) => sum + queue!.tracked().store.table.count(list), 0)
+      FLOW_LISTS.reduce((sum, list) => sum + queue!.leader().store.table.count(list), 0)
     return {
       above,
       below,
@@ -35,15 +35,15 @@ describe('the messages of a flow', () => {
         upper!.change([{ add: { id: 'p', value: 'p', descendants: descendants as never } }]),
       runChild: async () => shared.scene.accept(below, await shared.scene.take(below, 1)),
       untilOrdered: () =>
-        until('the order is carried out', async () => upper!.tracked().store.table.count('orders') === 0),
+        until('the order is carried out', async () => upper!.leader().store.table.count('orders') === 0),
       untilTidy: () => until('no row of the flow is left', async () => rowsOf(upper) + rowsOf(lower) === 0),
     }
   }
 
   /** Has `fate` decide on each request with items. `send` passes it on. */
   function intercept(t: TestContext, fate: (request: any, send: () => Promise<any>) => unknown) {
-    const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
-    return interceptCalls(t, tracked, 'carryFlows', (send, request) =>
+    const { leaders } = shared.scene.cluster.nodes.running[0]!.jobs
+    return interceptCalls(t, leaders, 'carryFlows', (send, request) =>
       request.items.length === 0 ? send() : fate(request, send),
     )
   }
@@ -79,15 +79,10 @@ describe('the messages of a flow', () => {
     const { above, upper, lower, child, add } = await newFlow()
     const lost = intercept(t, () => UNKNOWN)
     await add(child('c'))
-    const { flows } = upper.tracked()
     const setTarget = (target: string) => scene.retarget(`${above}.scheduled`, target)
     await setTarget('elsewhere')
     lost.mock.restore()
-    const reason = 'only elsewhere.scheduled runs the flows of elsewhere'
-    await until(
-      'the link is sent or held back',
-      async () => (await flows.counts())?.unsent[0]?.reason === reason || (await lower.states('c'))[0],
-    )
+    await until('it runs no queue any more', async () => upper.leader() === null)
     assert.deepEqual(await lower.states('c'), [undefined])
     await setTarget(above)
     await lower.until({ c: 'waiting' })
@@ -173,7 +168,7 @@ describe('the messages of a flow', () => {
     await until('the report is on its way', async () => sent === 1)
     await upper.change([{ move: { id: 'p' } }])
     await lower.until({ c: 'waiting' })
-    await upper.tracked().flows.delivered()
+    await upper.leader().flows.delivered()
     late.resolve()
     await rejecting
     await until('it has had its response', async () => sent > 1)
@@ -183,11 +178,11 @@ describe('the messages of a flow', () => {
   test('the report of another job with the id of a child, and an order from a copy of its parent, change nothing', async () => {
     const { above, below, upper, lower, add, child } = await newFlow()
     await add(child('c'))
-    const { store, flows } = lower.tracked()
+    const { store, flows } = lower.leader()
     const { family, token } = (await store.statusAt(store.rowOf('status', 'c')))!.parent!
     const message = { session: 'other', replaces: '', sequence: 1 }
     const report = { type: 'report', id: 'c', family, round: 0, outcome: 'completed' } as const
-    const reported = await upper.tracked().flows.inbox.take({
+    const reported = await upper.leader().flows.inbox.take({
       ...message,
       from: below,
       about: 'reports',
@@ -248,7 +243,7 @@ describe('the messages of a flow', () => {
     await upper.change([{ move: { id: 'p' } }])
     const linkOfLeaf = async () => (await lower.read({ ids: ['leaf'] })).jobs[0]!.parent!.link
     await until('it has its new parent', async () => (await linkOfLeaf()) !== late.parent.token)
-    const { inbox } = lower.tracked().flows
+    const { inbox } = lower.leader().flows
     const message = { from: above, about: 'links', session: 'other', sequence: 1 } as const
     const { session } = await inbox.take({ ...message, items: [] })
     assert.notEqual((await inbox.take({ ...message, replaces: session, items: [late] })).results, null)
@@ -275,7 +270,7 @@ describe('the messages of a flow', () => {
   test('a child that the schema of its queue refuses leaves nothing of its flow', async () => {
     const { upper, lower, add, child, rowsOf } = await newFlow()
     const topicConfig = { 'confluent.value.schema.validation': 'true' }
-    await directQueueIn(shared.scene, 'validated', { topicConfig })
+    await queueWithLeaderIn(shared.scene, 'validated', { topicConfig })
     const [{ error }] = await add(child('c'), { ...child('odd'), queue: 'validated', under: 0 })
     assert.match(
       `${error?.code} ${error?.message}`,
@@ -329,7 +324,7 @@ describe('the messages of a flow', () => {
   test('a leader that cannot prove that it leads takes no session from another', async t => {
     const { upper, lower, add, child } = await newFlow()
     await upper.add('first')
-    const { store } = upper.tracked()
+    const { store } = upper.leader()
 
     const proving = t.mock.method(store, 'proveLeadership', () => Promise.reject(new NotLeaderOrNotReady()))
     await add(child('c'))
@@ -364,11 +359,7 @@ describe('the messages of a flow', () => {
       const held = nodes.leaderOf(`${above}.scheduled`, 0)
       return held && nodes.running[0]!.jobs.schedules.loaded(held)
     })
-    const { parents } = await until('it holds its link back, or has failed it', async () => {
-      const counts = await upper.tracked().flows.counts()
-      return (counts?.unsent.length === 1 || counts?.parents === 0) && counts
-    })
-    assert.equal(parents, 1)
+    assert.equal(upper.leader(), null)
     await setTarget(above)
     await runChild()
     await upper.until({ p: 'waiting' })
@@ -387,7 +378,7 @@ describe('the messages of a flow', () => {
   test('a crash between the links of a large flow and its root leaves nothing', async () => {
     const { above, below, upper, lower, child, rowsOf, untilTidy } = await newFlow()
     await upper.add('first')
-    const { flows } = upper.tracked()
+    const { flows } = upper.leader()
     const descendants = Array.from({ length: 8 }, (_, i) => child(`c${i}`, 'x'.repeat(200_000)))
     const stored = Promise.withResolvers<void>()
     const parent = () => ({
@@ -399,7 +390,7 @@ describe('the messages of a flow', () => {
     })
     void flows.staging.with({ descendants, parent }, () => new Promise(() => stored.resolve()))
     await stored.promise
-    await upper.tracked().store.schedule.committed()
+    await upper.leader().store.schedule.committed()
     assert.ok(rowsOf(upper) > descendants.length)
     await bounce(above, below)
     await until('the leader is there', async () => upper.read({}).catch(() => null))
@@ -443,7 +434,7 @@ describe('the messages of a flow', () => {
     passes = 'links'
     await until(
       'the cancel has arrived',
-      async () => (await upper.tracked().flows.counts())!.unsent.length === 0,
+      async () => (await upper.leader().flows.counts())!.unsent.length === 0,
     )
     away.mock.restore()
     await until(
@@ -476,9 +467,9 @@ describe('the messages of a flow', () => {
     await add(child('c'))
     await reject(below)
     await shared.scene.arrived(`dlq.${above}`, 1)
-    const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
-    interceptCall(t, tracked, 'changeMany', async change => {
-      await callAt(upper.tracked(), 'change', { body: { changes: [{ cancel: { id: 'p' } }] } })
+    const { leaders } = shared.scene.cluster.nodes.running[0]!.jobs
+    interceptCall(t, leaders, 'changeMany', async change => {
+      await callAt(upper.leader(), 'change', { body: { changes: [{ cancel: { id: 'p' } }] } })
       return change()
     })
     await upper.redrive()

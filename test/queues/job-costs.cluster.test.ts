@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { promiseHooks } from 'node:v8'
 import { sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 const VALUE = 'x'.repeat(1_000)
 const GONE = { keepCompleted: { count: 0 } }
@@ -16,7 +16,7 @@ describe('the cost of jobs', () => {
   const shared = sharedScene(1)
 
   test('a job among 64 makes at most 5 promises, with those of its client here', async () => {
-    const queue = await directQueueIn(shared.scene, 'many')
+    const queue = await queueWithLeaderIn(shared.scene, 'many')
     const adds = Array.from({ length: 64 }, () => ({ add: { value: VALUE, ...GONE } }))
     const counts: number[] = []
     let running: any[] = []
@@ -34,7 +34,7 @@ describe('the cost of jobs', () => {
   })
 
   test('a value is written once, through locks, progress, a retry and the end', async () => {
-    const queue = await directQueueIn(shared.scene, 'once', { backoff: 'off' })
+    const queue = await queueWithLeaderIn(shared.scene, 'once', { backoff: 'off' })
     await queue.change([{ add: { id: 'a', value: 'x'.repeat(200_000) } }])
     for (const outcome of ['retried', 'completed'] as const) {
       const { lock } = (await shared.scene.take('once', 1))[0]!.status!
@@ -42,14 +42,14 @@ describe('the cost of jobs', () => {
       await queue.change([{ end: { id: 'a', lock: lock!, outcome } }])
     }
     await queue.until({ a: 'completed' })
-    const { bytes } = queue.tracked().store.schedule.held
+    const { bytes } = queue.leader().store.schedule.held
     assert.ok(bytes > 200_000 && bytes < 215_000, `${bytes}`)
   })
 
   test('a flow of ten in one queue, among six, takes at most 90 records', async () => {
-    const queue = await directQueueIn(shared.scene, 'flows')
+    const queue = await queueWithLeaderIn(shared.scene, 'flows')
     await queue.read({})
-    const { held } = queue.tracked().store.schedule
+    const { held } = queue.leader().store.schedule
     const flowOf = (id: string) => {
       const descendants = Array.from({ length: 10 }, (_, i) => ({
         queue: 'flows',

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Written } from '../../src/storage-node/delivery/job-store/transaction.ts'
-import { Invariants } from '../../src/storage-node/delivery/leader/invariants.ts'
+import { Invariants } from '../../src/storage-node/jobs/leader/invariants.ts'
+import type { Written } from '../../src/storage-node/jobs/store/transaction.ts'
 import { sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 describe('the store of jobs', () => {
   const shared = sharedScene(1)
@@ -12,9 +12,9 @@ describe('the store of jobs', () => {
   })
 
   test('an operation that has to wait for a record is taken back, and takes effect once', async t => {
-    const queue = await directQueueIn(shared.scene, 'cold')
+    const queue = await queueWithLeaderIn(shared.scene, 'cold')
     await queue.add('a', 'b')
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     t.mock.method(store, 'recentAt', () => undefined)
     t.mock.method(store.schedule, 'recordAtOnce', () => null)
     const { lastTurn } = await store.counters()
@@ -39,9 +39,9 @@ describe('the store of jobs', () => {
   })
 
   test('a request whose changes stand or fall together leaves nothing if its last one is refused', async () => {
-    const queue = await directQueueIn(shared.scene, 'whole')
+    const queue = await queueWithLeaderIn(shared.scene, 'whole')
     await queue.add('first')
-    const { end } = queue.tracked().store.schedule.held
+    const { end } = queue.leader().store.schedule.held
     const changes = [
       { add: { id: 'a', value: 'a' } },
       { note: { name: 'n', value: 'v' } },
@@ -55,18 +55,18 @@ describe('the store of jobs', () => {
       results.map(({ error }: any) => error.code),
       Array(3).fill('UNKNOWN_JOB'),
     )
-    assert.equal(queue.tracked().store.schedule.held.end, end)
+    assert.equal(queue.leader().store.schedule.held.end, end)
   })
 
   test('the data of recent jobs keeps no memory that the rest of the node has used meanwhile', async () => {
-    const queue = await directQueueIn(shared.scene, 'trickle')
+    const queue = await queueWithLeaderIn(shared.scene, 'trickle')
     const ids = [...'abcdefghijklmnop']
     for (const id of ids) {
       await queue.change([{ add: { id, key: `key ${id}`, value: id, delayMs: 3_600_000 } }])
       // Other requests use up the block from which Node takes all small buffers.
       for (let i = 0; i < 4; i++) Buffer.allocUnsafe(Buffer.poolSize / 4)
     }
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     const statuses = await Promise.all(ids.map(id => store.statusAt(store.rowOf('status', id))))
     const all = statuses.map(status => store.recentDataAt(status!.dataAt)!)
     const parts = all.flatMap(({ value, headers }) => [value!, headers![0]!.value!])
@@ -78,11 +78,11 @@ describe('the store of jobs', () => {
   })
 
   test('the invariants notice a lock, a lane, a row and a link that differ from the table', async t => {
-    const queue = await directQueueIn(shared.scene, 'checked', { fair: true })
+    const queue = await queueWithLeaderIn(shared.scene, 'checked', { fair: true })
     await queue.change([flowIn('checked'), { add: { id: 'k', value: 'k', key: 'key' } }])
     await shared.scene.take('checked', 1)
-    const { store, direct } = queue.tracked()
-    const invariants = new Invariants(store, direct.locks)
+    const { store, dispatch } = queue.leader()
+    const invariants = new Invariants(store, dispatch.locks)
     const parent = (await store.statusAt(store.rowOf('status', 'p')))!
     const check = (status = parent, newRows = 0) =>
       invariants.check({ statuses: new Map([['p', status]]), newRows } as never as Written)
@@ -96,8 +96,8 @@ describe('the store of jobs', () => {
     lane!.scheduled += 1
     assert.throws(() => check(), /counts 1 as scheduled, and the table 0/)
     lane!.scheduled -= 1
-    const size = t.mock.getter(direct.locks, 'size', () => 0)
-    assert.throws(() => check(), /0 direct locks are held, and 1 rows have one/)
+    const size = t.mock.getter(dispatch.locks, 'size', () => 0)
+    assert.throws(() => check(), /0 locks are held, and 1 rows have one/)
     size.mock.restore()
     await queue.add('more')
     assert.throws(() => check(), /1 jobs and links are added, and capacity was taken for 0/)

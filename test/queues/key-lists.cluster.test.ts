@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { listKeys } from '../../src/storage-node/delivery/job-store/keys/key-views.ts'
+import { listKeys } from '../../src/storage-node/jobs/store/keys/key-views.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { queueIn } from './many-jobs-scene.ts'
@@ -14,7 +14,7 @@ describe('the names of keys', () => {
     test(`a ${name} names the keys whose jobs begin while it reads`, async t => {
       const queue = await queueIn(shared.scene, name, { fair: true })
       for (const key of ['acme-1', 'acme-2']) await queue.send([key], key)
-      const { store } = queue.tracked()
+      const { store } = queue.leader()
       const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
         reads.mock.restore()
         await shared.scene.take(name, 2)
@@ -33,7 +33,7 @@ describe('the names of keys', () => {
   test('a list has the counts of one moment, also if workers take the jobs while it reads', async t => {
     const queue = await queueIn(shared.scene, 'moment', { fair: true })
     for (const key of ['a', 'b']) await queue.send([key], key)
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     const reads = t.mock.method(store, 'recordAt', async (offset: number) => {
       reads.mock.restore()
       await shared.scene.take('moment', 2)
@@ -49,7 +49,7 @@ describe('the names of keys', () => {
   test('the names of keys that are gone make room for a search', async () => {
     const queue = await queueIn(shared.scene, 'many')
     await queue.send(['a1'], 'acme')
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     const names = store.keys.searchedNames()
     for (let keyHash = 1; keyHash <= 200_000; keyHash++) names.set(keyHash, 'gone')
     assert.equal((await listKeys(store, { search: 'cm' })).total, 1)

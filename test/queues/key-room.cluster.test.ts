@@ -3,18 +3,15 @@
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { timeoutOf } from '../../src/shared/io/clock.ts'
-import type { Change } from '../../src/shared/protocol/rest/tracked-schemas.ts'
-import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
-import { KeyCapacity, WAIT_MS } from '../../src/storage-node/delivery/flows/key-capacity.ts'
-import { Staging } from '../../src/storage-node/delivery/flows/staging.ts'
-import {
-  ExpectedChildren,
-  HELD_MS,
-} from '../../src/storage-node/delivery/job-store/keys/expected-children.ts'
-import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import type { Change } from '../../src/shared/protocol/rest/job-change-schemas.ts'
+import { Inbox } from '../../src/storage-node/jobs/flows/inbox.ts'
+import { KeyCapacity, WAIT_MS } from '../../src/storage-node/jobs/flows/key-capacity.ts'
+import { Staging } from '../../src/storage-node/jobs/flows/staging.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
+import { ExpectedChildren, HELD_MS } from '../../src/storage-node/jobs/store/keys/expected-children.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 const FULL = 'KEY_IS_FULL'
 const outcomesOf = (results: any[]) => results.map(({ id, error }) => error?.code ?? id)
@@ -25,8 +22,8 @@ describe('the room of a key for the children of other queues', () => {
 
   async function newQueues(name: string, settings: object, ofUpper = {}) {
     const { scene } = shared
-    const upper = await directQueueIn(scene, `${name}-up`, ofUpper)
-    const lower = await directQueueIn(scene, name, settings)
+    const upper = await queueWithLeaderIn(scene, `${name}-up`, ofUpper)
+    const lower = await queueWithLeaderIn(scene, name, settings)
     // Both have leaders that are ready after this.
     for (const queue of [upper, lower]) await queue.states('none')
     const below = (id: string, count: number) =>
@@ -50,7 +47,7 @@ describe('the room of a key for the children of other queues', () => {
       send: (ids: string) => sendAll([...ids].map(id => flowOf(id))),
       sendAll,
       /** Takes room, and stores no flow. */
-      take: (...changes: Change[]) => upper.tracked().flows.keyCapacity.take({ body: { changes } }),
+      take: (...changes: Change[]) => upper.leader().flows.keyCapacity.take({ body: { changes } }),
       /** Resolves with how many more jobs the key has taken. */
       async fill() {
         const adds = Array.from({ length: 10 }, () => ({ add: { id: `own${jobs++}`, key: 'k', value: '' } }))
@@ -61,8 +58,8 @@ describe('the room of a key for the children of other queues', () => {
   }
 
   /** Lets the requests for room at a queue wait, and their senders give up. Returns a function that lets them go on. */
-  function silence(t: TestContext, queue: Awaited<ReturnType<typeof directQueueIn>>): () => void {
-    const { keys, broker } = queue.tracked().store
+  function silence(t: TestContext, queue: Awaited<ReturnType<typeof queueWithLeaderIn>>): () => void {
+    const { keys, broker } = queue.leader().store
     const { promise, resolve } = Promise.withResolvers<void>()
     const load = t.mock.method(keys.expected, 'load', () => promise)
     const waits = Object.values(WAIT_MS).map(ms => timeoutOf(broker.clock, ms))
@@ -154,7 +151,7 @@ describe('the room of a key for the children of other queues', () => {
   test('a flow waits for the leader of a queue with a limit, and not for that of another', async t => {
     const limited = await newQueues('away', { maxJobsPerKey: 1 })
     const unlimited = await newQueues('open', {})
-    const away = [limited, unlimited].map(({ lower }) => lower.tracked().store.keys.expected)
+    const away = [limited, unlimited].map(({ lower }) => lower.leader().store.keys.expected)
     let isAway = true
     const { get } = Object.getOwnPropertyDescriptor(ExpectedChildren.prototype, 'hasLimits')!
     const asked = t.mock.getter(ExpectedChildren.prototype, 'hasLimits', function (this: ExpectedChildren) {
@@ -192,7 +189,7 @@ describe('the room of a key for the children of other queues', () => {
   test('no room is asked for a flow that is invalid, or for children in the queue of their root', async t => {
     const limit = { maxJobsPerKey: 9 }
     const { upper, lower, below, sendAll } = await newQueues('unasked', limit, limit)
-    const holds = [upper, lower].map(queue => t.mock.method(queue.tracked().store.keys.expected, 'hold'))
+    const holds = [upper, lower].map(queue => t.mock.method(queue.leader().store.keys.expected, 'hold'))
     const flows = ['missing', 'unasked-up'].map(queue => ({
       add: {
         id: queue,
@@ -210,7 +207,7 @@ describe('the room of a key for the children of other queues', () => {
 
   test('a queue that cannot commit takes no room', async t => {
     const { upper, flowOf, take, fill } = await newQueues('stuck', { maxJobsPerKey: 2 })
-    t.mock.getter(upper.tracked().store, 'isCommitting', () => false)
+    t.mock.getter(upper.leader().store, 'isCommitting', () => false)
     await assert.rejects(take(flowOf('a')), NotLeaderOrNotReady)
     assert.equal(await fill(), 2)
   })
@@ -237,7 +234,7 @@ describe('the room of a key for the children of other queues', () => {
     const { upper, below } = await newQueues('second', {})
     let open = 0
     let openMax = 0
-    const keyCapacity = new KeyCapacity(upper.tracked().store, async () => {
+    const keyCapacity = new KeyCapacity(upper.leader().store, async () => {
       openMax = Math.max(openMax, ++open)
       await null
       open -= 1
@@ -253,9 +250,9 @@ describe('the room of a key for the children of other queues', () => {
     const { flowOf, take, fill } = await newQueues('anew', { maxJobsPerKey: 5 })
     await take(flowOf('a'))
     await scene.known(scene.write('DELETE', '/queues/anew-up'))
-    const upper = await directQueueIn(scene, 'anew-up')
+    const upper = await queueWithLeaderIn(scene, 'anew-up')
     await upper.add('loaded')
-    await upper.tracked().flows.keyCapacity.take({ body: { changes: [flowOf('b')] } })
+    await upper.leader().flows.keyCapacity.take({ body: { changes: [flowOf('b')] } })
     assert.equal(await fill(), 1)
   })
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
-import { droppedRowsIn } from '../../src/storage-node/delivery/job-store/changes/dropped-locks.ts'
+import { droppedRowsIn } from '../../src/storage-node/jobs/store/changes/dropped-locks.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
@@ -23,7 +23,7 @@ describe('the slots of a queue', () => {
     await queue.send(['b1'], 'b')
     assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['b1'])
     await scene.accept('removed', running)
-    await until('its row is gone', async () => droppedRowsIn(queue.tracked().store.table).length === 0)
+    await until('its row is gone', async () => droppedRowsIn(queue.leader().store.table).length === 0)
     assert.deepEqual(valuesOf(await scene.take('removed', 1)), ['a2'])
   })
 
@@ -53,8 +53,7 @@ describe('the slots of a queue', () => {
     await queue.add(['a1'], { key: 'a', descendants: [{ queue: 'renewed', id: 'c', value: 'c' }] })
     await scene.accept('renewed', await scene.take('renewed', 1))
     const { receipt } = (await scene.take('renewed', 1))[0]!
-    const { lock } = (await queue.tracked().store.statusAt(queue.tracked().store.table.first('active')))!
-      .claim!
+    const { lock } = (await queue.leader().store.statusAt(queue.leader().store.table.first('active')))!.claim!
     await queue.send(['a2'], 'a')
     await queue.change([{ cancel: { id: 'a1' } }])
     await scene.acknowledge('renewed', { renew: [receipt] })
@@ -74,7 +73,7 @@ describe('the slots of a queue', () => {
       const queue = await queueIn(scene, `${hold}-${fair}`, { fair })
       await queue.send(['a1', 'a2'], 'a')
       const [job] = await scene.take(queue.name, 1)
-      const { routine } = queue.tracked().promotion
+      const { routine } = queue.leader().promotion
       for (const name of ['run', 'runWithin'] as const) t.mock.method(routine, name, async () => {})
       await scene.acknowledge(queue.name, {
         release: [{ receipt: job!.receipt, delayMs: HOUR_MS, counts: false, [hold]: true }],

@@ -4,12 +4,13 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
-import { NEXT_RUN } from '../../src/shared/protocol/rest/tracked-limits.ts'
-import { Inbox } from '../../src/storage-node/delivery/flows/inbox.ts'
-import { NotLeaderOrNotReady } from '../../src/storage-node/delivery/schedule/not-ready.ts'
+import { NEXT_RUN } from '../../src/shared/protocol/rest/status-limits.ts'
+import { Inbox } from '../../src/storage-node/jobs/flows/inbox.ts'
+import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
+import { rewriteOldRows } from '../../src/storage-node/jobs/migration/old-rows.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const keysOf = (jobs: readonly ReceivedJob[]) => jobs.map(({ key }) => key ?? '-').join('')
@@ -19,7 +20,7 @@ describe('the keys of a queue', () => {
 
   async function newQueue(name: string, settings = {}) {
     const { scene } = shared
-    const queue = await directQueueIn(scene, name, settings)
+    const queue = await queueWithLeaderIn(scene, name, settings)
     let count = 0
     return {
       ...queue,
@@ -149,9 +150,11 @@ describe('the keys of a queue', () => {
   test('jobs whose statuses lack the hashes of their keys, as in release 0.6, keep their limit', async () => {
     const queue = await newQueue('old')
     await queue.send('aab')
-    await queue.tracked().store.write(transaction => {
-      for (const id of ['a0', 'a1', 'b2']) transaction.put({ ...transaction.status(id)!, keyHash: undefined })
+    await queue.leader().store.write(transaction => {
+      for (const id of ['a0', 'a1', 'b2'])
+        transaction.put({ ...transaction.status(id)!, keyHash: undefined, serial: undefined })
     })
+    await rewriteOldRows(queue.leader().store)
     await shared.scene.configure('old', { 'dmq.share.max.running.per.key': '1' })
     assert.equal(keysOf(await queue.receive()), 'ab')
   })
@@ -159,9 +162,11 @@ describe('the keys of a queue', () => {
   test('jobs whose statuses lack the hashes of their keys keep the pause of their key', async () => {
     const queue = await newQueue('oldPaused')
     await queue.send('ab')
-    await queue.tracked().store.write(transaction => {
-      for (const id of ['a0', 'b1']) transaction.put({ ...transaction.status(id)!, keyHash: undefined })
+    await queue.leader().store.write(transaction => {
+      for (const id of ['a0', 'b1'])
+        transaction.put({ ...transaction.status(id)!, keyHash: undefined, serial: undefined })
     })
+    await rewriteOldRows(queue.leader().store)
     await queue.set('a', { isPaused: true })
     assert.equal(keysOf(await queue.receive()), 'b')
   })
@@ -249,7 +254,7 @@ describe('the keys of a queue', () => {
     await shared.scene.accept('ended', [rated!])
     const release = [{ receipt: held!.receipt, delayMs: 2 * HOUR_MS, holdsKey: true }]
     await shared.scene.acknowledge('ended', { release })
-    const { store } = queue.tracked()
+    const { store } = queue.leader()
     const shown = async () => [
       (await queue.read({ ids: ['h2'] })).jobs[0]!.waitsForKey,
       ...(await Promise.all([...'rh'].map(async key => (await queue.keys(`?key=${key}`))[0].limitedBy))),

@@ -72,7 +72,7 @@ describe('large results', () => {
   test('an event whose result is gone is a gap, and does not tell of a job without a result', async t => {
     const { complete, post, schedule } = await newQueue('compacted')
     await complete('a', 'gone'.repeat(1_000))
-    const { store } = schedule().tracked
+    const { store } = schedule().queue!
     const recordAt = store.recordAt.bind(store)
     t.mock.method(store, 'recordAt', async (offset: number) => {
       const record = await recordAt(offset)

@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test'
-import { LEADER_CALLS } from '../../src/storage-node/delivery/leader/calls.ts'
-import type { JobLeader } from '../../src/storage-node/delivery/leader/job-leader.ts'
-import type { LeaderRequest, TrackedClient } from '../../src/storage-node/delivery/leader/tracked-client.ts'
+import { LEADER_CALLS } from '../../src/storage-node/jobs/leader/calls.ts'
+import type { JobLeader } from '../../src/storage-node/jobs/leader/job-leader.ts'
+import type { LeaderRequest, QueueLeaders } from '../../src/storage-node/jobs/leader/leader-client.ts'
 
 /** Makes a call at this very leader, whether or not it still leads. */
 export function callAt<Name extends keyof typeof LEADER_CALLS>(
@@ -20,7 +20,7 @@ type Fate = (send: () => Promise<any>, request: any) => unknown
 /** Has `fate` decide on each call of one name that a node makes. `send` passes it on. */
 export function interceptCalls(
   t: TestContext,
-  client: TrackedClient,
+  client: QueueLeaders,
   name: keyof typeof LEADER_CALLS,
   fate: Fate,
 ) {
@@ -33,7 +33,7 @@ export function interceptCalls(
 /** The same for only the next such call. */
 export function interceptCall(
   t: TestContext,
-  client: TrackedClient,
+  client: QueueLeaders,
   name: keyof typeof LEADER_CALLS,
   fate: Fate,
 ) {

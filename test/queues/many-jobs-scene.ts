@@ -2,13 +2,13 @@
 
 import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
 import { type Change, changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
+import type { ChangeOf } from '../../src/shared/protocol/rest/job-change-schemas.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
-import type { ChangeOf } from '../../src/shared/protocol/rest/tracked-schemas.ts'
 import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 export const named = (prefix: string, count: number) =>
@@ -16,7 +16,7 @@ export const named = (prefix: string, count: number) =>
 
 export async function queueIn(scene: DeliveryScene, name: string, more: Partial<CreateQueueBody> = {}) {
   const settings = { backoff: 'fixed', backoffMs: HOUR_MS / 4, ...more } as const
-  const queue = await directQueueIn(scene, name, settings)
+  const queue = await queueWithLeaderIn(scene, name, settings)
   const ask = (body: ChangeJobsBody): Promise<ChangedJobs> =>
     scene.write('POST', `/queues/${name}/change-jobs`, body)
   const phases = async () => (await scene.describe(name)).phases!

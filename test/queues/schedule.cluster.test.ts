@@ -12,7 +12,7 @@ import { batch, CODECS } from '../harness/kafka/requests.ts'
 import { until } from '../harness/until.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { headersOf, sharedScene, valuesOf } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 const DAY_MS = 24 * HOUR_MS
@@ -196,7 +196,7 @@ describe('scheduled records', () => {
 
   test('unique and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
     const { scene } = shared
-    const queue = await directQueueIn(scene, 'tight')
+    const queue = await queueWithLeaderIn(scene, 'tight')
     const define = (name: string, value: string) =>
       ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage/schedules/tight.scheduled/repeats`, {
         name,

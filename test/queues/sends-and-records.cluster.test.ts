@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { inspectLogs } from '../../src/shared/protocol/peers/queue-messages.ts'
+import { inspectEvents } from '../../src/shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
-import { BARRIER_ROWS } from '../../src/storage-node/queues/tracked/barriers.ts'
+import { BARRIER_ROWS } from '../../src/storage-node/jobs/rules/barriers.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { queueIn } from './many-jobs-scene.ts'
 
@@ -32,7 +32,7 @@ describe('sends and records of one key', () => {
     await queue.write(['7'], 'k')
     await shared.scene.bounce(await shared.scene.leaderOf('mixed.scheduled'), ['mixed', 'mixed.scheduled'])
     assert.deepEqual(await run('mixed', 7), [...'1234567'])
-    const { table } = queue.tracked().store
+    const { table } = queue.leader().store
     assert.equal(
       table.countUpTo('counters', BARRIER_ROWS.sortKey),
       table.countUpTo('counters', BARRIER_ROWS.sortKey - 1),
@@ -44,14 +44,14 @@ describe('sends and records of one key', () => {
     await queue.write(['1'], 'k')
     await queue.send(['2'], 'k')
     await queue.write(['3'], 'k')
-    const { peerClient } = queue.tracked().store.broker
+    const { peerClient } = queue.leader().store.broker
     const askLeaders = peerClient.askLeaders.bind(peerClient)
     const away = t.mock.method(peerClient, 'askLeaders', async (items: any[], call: any) =>
-      call.message === inspectLogs ? items.map(() => UNKNOWN) : askLeaders(items, call),
+      call.message === inspectEvents ? items.map(() => UNKNOWN) : askLeaders(items, call),
     )
     await queue.send(['4'], 'k')
     await queue.send(['5'], 'k')
-    await queue.tracked().direct.subscription.look()
+    await queue.leader().dispatch.subscription.look()
     away.mock.restore()
     assert.deepEqual(await run('away', 5), [...'12345'])
   })
@@ -68,13 +68,12 @@ describe('sends and records of one key', () => {
     const queue = await ordered('back')
     await queue.write(['1'], 'k')
     await queue.send(['2'], 'k')
-    const { peerClient } = queue.tracked().store.broker
+    const { peerClient } = queue.leader().store.broker
     const askLeaders = peerClient.askLeaders.bind(peerClient)
     const [answered, arrives] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     let isAway = true
     t.mock.method(peerClient, 'askLeaders', async (items: any[], call: any) => {
-      if (call.message !== inspectLogs || items[0]?.next !== Number.MAX_SAFE_INTEGER)
-        return askLeaders(items, call)
+      if (call.message !== inspectEvents || items[0]?.next !== -1) return askLeaders(items, call)
       if (isAway) return items.map(() => UNKNOWN)
       const results = await askLeaders(items, call)
       answered.resolve()

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test'
 import { connect } from '../../src/clients/queue-library/index.ts'
 import { until } from '../harness/until.ts'
 import { type DeliveryScene, sharedScene } from './delivery-scene.ts'
-import { directQueueIn } from './direct-scene.ts'
+import { queueWithLeaderIn } from './leader-scene.ts'
 
 /** Returns the sum of all samples of a metric whose lines match. */
 async function metricAt(url: string, line: RegExp): Promise<number> {
@@ -26,7 +26,7 @@ describe('a job for a worker that waits', () => {
 
   test('takes two syncs from its add to its end', async () => {
     const { scene } = shared
-    const queue = await directQueueIn(scene, 'idle')
+    const queue = await queueWithLeaderIn(scene, 'idle')
     // Other syncs, such as those of upkeep, only add to the fewest.
     const all: number[] = []
     for (const worker of ['a', 'b', 'c', 'd', 'e']) {
@@ -45,27 +45,16 @@ describe('a job for a worker that waits', () => {
 describe('the parts of a queue on three brokers', () => {
   const shared = sharedScene(3)
 
-  test("a queue and its schedule are led by its coordinator's node, until leaders would become uneven", async () => {
+  test('the topic of a queue and its schedule have one leader, and many queues are spread over the nodes', async () => {
     const { scene } = shared
-    await scene.create({ name: 'first', partitions: 1 })
-    const coordinator = await scene.coordinatorOf('first')
-    assert.deepEqual(
-      [await scene.leaderOf('first'), await scene.leaderOf('first.scheduled')],
-      [coordinator, coordinator],
-    )
-
-    for (let i = 0, made = 0; made < 8; i++)
-      if ((await scene.coordinatorOf(`crowd-${i}`)) === coordinator) {
-        await scene.create({ name: `crowd-${i}`, partitions: 1 })
-        made += 1
-      }
-    const { image } = scene.cluster.nodes
-    const leaders = image.topicNames
-      .map(name => image.topic(name)!)
-      .flatMap(topic => image.partitionsOf(topic))
-      .map(({ replicas }) => replicas[0])
-    const counts = [1, 2, 3].map(id => leaders.filter(one => one === id).length)
-    assert.ok(Math.max(...counts) - Math.min(...counts) <= 4, `${counts}`)
+    const leaders = new Set<number>()
+    for (let i = 0; i < 6; i++) {
+      await scene.create({ name: `crowd-${i}`, partitions: 1 })
+      const leader = await scene.leaderOf(`crowd-${i}.scheduled`)
+      assert.equal(await scene.leaderOf(`crowd-${i}`), leader)
+      leaders.add(leader)
+    }
+    assert.ok(leaders.size > 1, `${[...leaders]}`)
   })
 
   test('the library goes to the leader, and on to the next one', async t => {

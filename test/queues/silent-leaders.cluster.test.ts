@@ -15,9 +15,9 @@ describe('a leader that does not answer', () => {
   /** Lets the next `requests` to the leader go unanswered. */
   function silence(t: TestContext, requests = Number.POSITIVE_INFINITY): { requests: number } {
     const left = { requests }
-    const { tracked } = shared.scene.cluster.nodes.running[0]!.jobs
-    const askLeader = tracked.ask.bind(tracked)
-    t.mock.method(tracked, 'ask', async (...given: Parameters<typeof askLeader>) =>
+    const { leaders } = shared.scene.cluster.nodes.running[0]!.jobs
+    const askLeader = leaders.ask.bind(leaders)
+    t.mock.method(leaders, 'ask', async (...given: Parameters<typeof askLeader>) =>
       left.requests-- > 0 ? UNKNOWN : askLeader(...given),
     )
     return left

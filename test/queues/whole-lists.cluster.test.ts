@@ -82,7 +82,7 @@ describe('a list of several states', () => {
   test('a first page makes the leader select no more jobs than it shows', async () => {
     const queue = await newQueue()
     await queue.send(named('a', 50))
-    const { table } = queue.tracked().store
+    const { table } = queue.leader().store
     const idsIn = table.idsIn.bind(table)
     let selected = 0
     table.idsIn = (...given) => {

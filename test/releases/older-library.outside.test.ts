@@ -27,27 +27,15 @@ test("the last release's library passes its own tests of sends and workers at th
     )
     writeFileSync(file, text.replace(/(true|false) waiting /g, '$1 retrying '))
   }
-  // The upgrade step for a further queue that this library creates.
-  const ofSchedule = join(folder, files.at(-1)!)
-  const text = readFileSync(ofSchedule, 'utf8')
-  writeFileSync(ofSchedule, text.replace('{ topic: first.name }', '{ topic: first.name, direct: false }'))
-  // And the one for a program that reads from the topic what cron wrote.
-  const ofKinds = join(folder, 'test/queue-client/kind.ts')
-  writeFileSync(ofKinds, readFileSync(ofKinds, 'utf8').replace('plain: {}', 'plain: { direct: false }'))
   // With that variable the runner would take itself for a part of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
-  // Its tests of repeating jobs look for the runs in the topic, where only a plain queue has them.
-  const runs = {
-    direct: ['--test-skip-pattern=^repeating jobs$', ...files],
-    plain: ['--test-name-pattern=^repeating jobs$', ofSchedule],
-  }
-  for (const [kind, args] of Object.entries(runs)) {
-    const { status, stdout } = spawnSync(process.execPath, ['--test', '--test-timeout=600000', ...args], {
-      cwd: folder,
-      env: { ...env, DMQ_TEST_KIND: kind },
-      encoding: 'utf8',
-    })
-    assert.equal(status, 0, stdout)
-    assert.match(stdout, /pass ([5-9]|[1-9]\d+)/)
-  }
+  // Its tests of repeating jobs look for the runs in the topic.
+  const args = ['--test', '--test-timeout=600000', '--test-skip-pattern=^repeating jobs$', ...files]
+  const { status, stdout } = spawnSync(process.execPath, args, {
+    cwd: folder,
+    env: { ...env, DMQ_TEST_KIND: 'direct' },
+    encoding: 'utf8',
+  })
+  assert.equal(status, 0, stdout)
+  assert.match(stdout, /pass [1-9]\d+/)
 })

@@ -6,7 +6,7 @@ import { upgradeUnderLoad } from './rolling-upgrade.ts'
 const { program, skip } = installed(LAST_RELEASE)
 
 test(
-  'a rolling upgrade from the last release loses and doubles no job or schema, and takes no node for a stranger',
+  'a rolling upgrade from the last release loses and doubles no record, job or schema, and takes no node for a stranger',
   { skip },
   () => upgradeUnderLoad(program),
 )

@@ -4,9 +4,9 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
-import { linkName, queueHashOf } from '../../src/storage-node/delivery/job-store/changes/flow-rows.ts'
-import { type Kind, rowNameOf, rowRecord } from '../../src/storage-node/delivery/schedule/tracked-keys.ts'
-import { placingOfLink } from '../../src/storage-node/queues/table/link-rows.ts'
+import { type Kind, rowNameOf, rowRecord } from '../../src/storage-node/jobs/log/job-keys.ts'
+import { placingOfLink } from '../../src/storage-node/jobs/rules/table/link-rows.ts'
+import { linkName, queueHashOf } from '../../src/storage-node/jobs/store/changes/flow-rows.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, Scene } from '../queue-client/scene.ts'
 

@@ -118,7 +118,7 @@ describe('rights on the list of all jobs, and on changes of many', () => {
         await lacks(/READ.*dlq.mails/, user, `${QUEUE}/search?state=dead&${filter}`)
       await lacks(/READ.*mails.scheduled/, 'both', `${QUEUE}/search?state=scheduled&${filter}`)
     }
-    assert.deepEqual((await done('worker', `${QUEUE}/search?search=value`)).jobs, [])
+    await lacks(/READ.*mails.scheduled/, 'worker', `${QUEUE}/search?search=value`)
     assert.deepEqual(await shown('manager', 'search=later'), partsOf('later'))
   })
 

@@ -13,7 +13,6 @@ before(async () => {
     mailer: { work: ['mails'], consume: ['dlq.mails'] },
     oncall: { roles: ['operator'] },
     office: { manage: ['orders', 'rows'] },
-    relay: { produce: ['events'], work: ['events'] },
   }
   const queues = Object.fromEntries(['orders', 'steps', 'rows', 'events', 'mails'].map(name => [name, {}]))
   scene = await Scene.start({ queues, security: { users } })
@@ -58,15 +57,4 @@ test('a preview does not name the queue of a parent that the caller may not know
   await queueOf('admin', 'steps').send({}, { id: 'secret', children: [{ queue: 'rows', value: {} }] })
   const { body } = await changeJobs('office', 'rows', { action: 'purge', state: 'unfinished', dryRun: true })
   assert.deepEqual(body.flows.relatives, [{ queue: null, relation: 'parent', jobs: 1, ids: [] }])
-})
-
-test('a worker that may write only to the topic of a queue still sends after it has reported progress', async () => {
-  const events = queueOf('relay', 'events')
-  const sent = Promise.withResolvers<string>()
-  await events.send('first')
-  events.work(async job => {
-    await job.progress(1)
-    if (job.value === 'first') sent.resolve(events.send('second'))
-  })
-  assert.equal(typeof (await sent.promise), 'string')
 })

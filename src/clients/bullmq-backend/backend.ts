@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import type { IQueueBackend, QueueBaseOptions, WorkerOptions } from 'bullmq'
 import { USUAL_PREFIX } from '../../shared/base/bullmq-names.ts'
-import { isOutage, throughOutages } from '../queue-library/tracked/tracked-calls.ts'
+import { isOutage, throughOutages } from '../queue-library/jobs/job-calls.ts'
 import { adding } from './adding.ts'
 import { Claims } from './claims.ts'
 import type { Use } from './connection.ts'

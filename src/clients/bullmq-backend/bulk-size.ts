@@ -1,7 +1,7 @@
 // The cluster judges each job or tree of a bulk alone. So sizes are checked here first, or a retry would repeat those that fit.
 
-import { tooLargeFor } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeOf } from '../../shared/protocol/rest/job-change-schemas.ts'
+import { tooLargeFor } from '../../shared/protocol/rest/status-limits.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import type { Link } from './link.ts'
 

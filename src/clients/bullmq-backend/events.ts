@@ -1,10 +1,10 @@
-// The events of tracked jobs, as BullMQ's QueueEvents expects them.
+// The events of jobs, as BullMQ's QueueEvents expects them.
 
 import type { IQueueBackend } from 'bullmq'
 import { isJson } from '../../shared/base/json-text.ts'
 import { deduplicationIdIn } from '../../shared/protocol/rest/bullmq-deduplication.ts'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { JobEvent } from '../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { JobEvent } from '../../shared/protocol/rest/job-read-schemas.ts'
+import { STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import { type Fields, within } from './job-json.ts'
 import type { Link } from './link.ts'
 import { Waits } from './waits.ts'
@@ -120,7 +120,7 @@ export function publishing(link: Link) {
   return {
     async publishEvent({ event, ...given }) {
       const fields = Object.fromEntries(Object.entries(given).map(([name, value]) => [name, `${value}`]))
-      within('event', JSON.stringify(fields), TRACKED_LIMITS.fieldsLength)
+      within('event', JSON.stringify(fields), STATUS_LIMITS.fieldsLength)
       return (
         await link.change('manage', {
           publish: { event: within('name of the event', `${event}`, 1_000), fields },

@@ -1,5 +1,5 @@
 import type { QueueError } from '../queue-library/errors.ts'
-import { isOutage } from '../queue-library/tracked/tracked-calls.ts'
+import { isOutage } from '../queue-library/jobs/job-calls.ts'
 
 /** Keeps the adds of each group in the order of their calls. One that reads before it writes would be passed by those behind it. */
 export class GroupOrder {

@@ -1,8 +1,8 @@
 // Changes of single jobs, and of all in a state.
 
 import type { IQueueBackend } from 'bullmq'
-import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeOf } from '../../shared/protocol/rest/job-change-schemas.ts'
+import { NEXT_RUN, STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import { removeKey } from './adding.ts'
 import type { LinkTo } from './flows/add-flow.ts'
 import { hasRunningDescendant } from './flows/dependencies.ts'
@@ -80,14 +80,14 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
     },
 
     // All are done in one call, up to a fixed time: jobs that fail again meanwhile must not keep it going.
-    async retryFinishedJobs(state = 'failed', count = TRACKED_LIMITS.page, timestamp) {
+    async retryFinishedJobs(state = 'failed', count = STATUS_LIMITS.page, timestamp) {
       const [newest] = (await link.read({ page: { state, limit: 1, isReversed: true } })).jobs
       const before = timestamp === undefined ? (newest?.finishedAt ?? 0) : await link.clusterTimeOf(timestamp)
       while (await moveAll({ state, before, limit: pageOf(count), fields: RETRIED[state] }));
       return 0
     },
 
-    promoteJobs: (count = TRACKED_LIMITS.page) => moveAll({ state: 'delayed', limit: pageOf(count) }),
+    promoteJobs: (count = STATUS_LIMITS.page) => moveAll({ state: 'delayed', limit: pageOf(count) }),
 
     async drain(hasDelayed) {
       for (const state of [
@@ -122,7 +122,7 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
 }
 
 function pageOf(count: number): number {
-  return Math.max(1, Math.min(TRACKED_LIMITS.page, Math.floor(count) || 1))
+  return Math.max(1, Math.min(STATUS_LIMITS.page, Math.floor(count) || 1))
 }
 
 /** Resolves with the ids of the removed jobs. Those that come into the state meanwhile do not keep it going. */

@@ -1,16 +1,16 @@
 // What is read of jobs and of their queue.
 
 import type { IQueueBackend } from 'bullmq'
-import type { AnyState } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { TrackedCounts } from '../../shared/protocol/rest/job-read-schemas.ts'
+import type { AnyState } from '../../shared/protocol/rest/status-limits.ts'
 import {
   ALL_STATES,
   anyStateOf,
-  TRACKED_LIMITS,
+  STATUS_LIMITS,
   WAITING_CHILDREN,
-} from '../../shared/protocol/rest/tracked-limits.ts'
-import type { TrackedCounts } from '../../shared/protocol/rest/tracked-read-schemas.ts'
+} from '../../shared/protocol/rest/status-limits.ts'
 import { textOf } from '../queue-library/errors.ts'
-import { throughOutages } from '../queue-library/tracked/tracked-calls.ts'
+import { throughOutages } from '../queue-library/jobs/job-calls.ts'
 import { jobJsonOf, priorityOf } from './job-json.ts'
 import { isPossibleId, type Link } from './link.ts'
 import { clientList } from './presence.ts'
@@ -39,7 +39,7 @@ export function lookups(link: Link, clientName: string) {
     const ids: string[] = []
     for (let from = first; from < last; from = first + ids.length) {
       const { jobs, counts } = await link.read({
-        page: { state, from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed },
+        page: { state, from, limit: Math.min(STATUS_LIMITS.page, last - from), isReversed },
       })
       ids.push(...jobs.map(job => job!.id))
       if (jobs.length === 0 || first + ids.length >= countIn(counts, state)) break

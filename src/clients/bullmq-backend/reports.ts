@@ -1,8 +1,8 @@
 // What is told of a job while it runs: its progress, lines of its log, and new data.
 
 import type { IQueueBackend } from 'bullmq'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change, ChangeResult } from '../../shared/protocol/rest/job-change-schemas.ts'
+import { STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import { QueueError, textOf } from '../queue-library/errors.ts'
 import type { Patience } from '../queue-library/sender.ts'
 import type { Claims } from './claims.ts'
@@ -60,7 +60,7 @@ export function reports(link: Link, claims: Claims, report: ((error: unknown) =>
   }
 
   async function log(id: string, line: string, keepLogs = 0): Promise<number> {
-    const keep = keepLogs > 0 && keepLogs <= TRACKED_LIMITS.logLines ? { keep: Math.floor(keepLogs) } : {}
+    const keep = keepLogs > 0 && keepLogs <= STATUS_LIMITS.logLines ? { keep: Math.floor(keepLogs) } : {}
     return (await tell(id, 'addLog', job => ({ log: { ...job, line, ...keep } }), 'yields')).count!
   }
 
@@ -73,7 +73,7 @@ export function reports(link: Link, claims: Claims, report: ((error: unknown) =>
     async updateProgress(id, given) {
       const json = JSON.stringify(given) ?? 'null'
       try {
-        const progress = within('progress', json, TRACKED_LIMITS.progressLength)
+        const progress = within('progress', json, STATUS_LIMITS.progressLength)
         await tell(id, 'updateProgress', job => ({ update: { ...job, progress } }), 'yields')
       } catch (error) {
         lost(`the progress of the job ${id}`, error as QueueError)
@@ -81,14 +81,14 @@ export function reports(link: Link, claims: Claims, report: ((error: unknown) =>
     },
 
     addLog: (id, row, keepLogs) =>
-      log(id, cut(`${row}`, TRACKED_LIMITS.logLength), keepLogs)
+      log(id, cut(`${row}`, STATUS_LIMITS.logLength), keepLogs)
         .catch(error =>
           isTooLarge(error) ? log(id, cut(`${row}`, SHORT_LINE_LENGTH), keepLogs) : Promise.reject(error),
         )
         .catch(error => lost(`a line in the log of the job ${id}`, error) ?? 0),
 
     async clearLogs(id, keepLogs = 0) {
-      if (keepLogs > TRACKED_LIMITS.logLines) return
+      if (keepLogs > STATUS_LIMITS.logLines) return
       const keep = Math.max(0, Math.floor(keepLogs) || 0)
       await tell(id, 'clearLogs', job => ({ log: { ...job, keep } }), 'waits').catch(
         error => isMissingJob(error) || Promise.reject(error),

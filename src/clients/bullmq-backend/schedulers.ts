@@ -12,9 +12,9 @@ import {
   schedulerJobId,
   schedulerNoteName,
 } from '../../shared/protocol/rest/bullmq-schedulers.ts'
+import type { Change, ChangeResult } from '../../shared/protocol/rest/job-change-schemas.ts'
+import { NEXT_RUN, STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../../shared/protocol/rest/status-schemas.ts'
-import { NEXT_RUN, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
 import { addOf, within } from './job-json.ts'
 import type { Conditions, Link } from './link.ts'
 import { rangeOf } from './lookups.ts'
@@ -23,7 +23,7 @@ import { schedulerTimeTaken, unsupported } from './refusals.ts'
 const SLOTS_TRIED = 32
 
 export function schedulerNote(id: string, scheduler: JobScheduler): Change {
-  const value = within('job scheduler', JSON.stringify(scheduler), TRACKED_LIMITS.noteLength)
+  const value = within('job scheduler', JSON.stringify(scheduler), STATUS_LIMITS.noteLength)
   return { note: { name: schedulerNoteName(id), value, sortKey: scheduler.next } }
 }
 
@@ -193,7 +193,7 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
       const all: string[] = []
       for (let from = first, count = 1; from < last && count > 0; from += count) {
         const { notes = [] } = await link.read({
-          sortedNotes: { from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed: !isAscending },
+          sortedNotes: { from, limit: Math.min(STATUS_LIMITS.page, last - from), isReversed: !isAscending },
         })
         for (const note of notes) if (note !== null) all.push(schedulerIdIn(note.name), `${note.sortKey}`)
         count = notes.length

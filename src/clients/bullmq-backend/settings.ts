@@ -5,7 +5,7 @@ import { commandLine } from '../../shared/base/command-line.ts'
 import { keyed } from '../../shared/protocol/rest/client/keyed-request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { TRACKED_STATES, WAITING_CHILDREN, WINDOW_NOTES } from '../../shared/protocol/rest/tracked-limits.ts'
+import { STATUS_STATES, WAITING_CHILDREN, WINDOW_NOTES } from '../../shared/protocol/rest/status-limits.ts'
 import { QueueError } from '../queue-library/errors.ts'
 import { CHANGE_MS } from '../queue-library/queue-control.ts'
 import { removeAll } from './job-changes.ts'
@@ -133,7 +133,7 @@ export function settings(link: Link) {
         left = count!
         from = passed!
       }
-      for (const state of TRACKED_STATES) await removeAll(link, { state })
+      for (const state of STATUS_STATES) await removeAll(link, { state })
       // Their children are in other queues, or they would have gone with those.
       if ((await link.read({})).counts.waitingChildren) await removeAll(link, { state: WAITING_CHILDREN })
       // Records of other senders have no status while they wait.

@@ -13,8 +13,8 @@ export type BackendOptions = ConnectOptions & {
 }
 
 export type NewQueueSettings = {
-  /** False: jobs pass through the queue's topic, where Kafka's consumers see them. That is slower, and has no flows. */
-  readonly direct?: boolean | 'ifNew' | undefined
+  /** @deprecated It is true of every queue. */
+  readonly direct?: true | 'ifNew' | undefined
   // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
   /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined

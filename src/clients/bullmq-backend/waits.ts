@@ -1,6 +1,6 @@
 // BullMQ's `waitUntilFinished` reads a job's state once, and then only listens for its event. After a gap that may never come.
 
-import type { EventsAnswer } from '../../shared/protocol/rest/tracked-read-schemas.ts'
+import type { EventsAnswer } from '../../shared/protocol/rest/job-read-schemas.ts'
 import { parsed } from '../queue-library/job-value.ts'
 import { failedReasonOf } from './job-json.ts'
 import type { Link } from './link.ts'

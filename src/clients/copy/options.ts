@@ -8,6 +8,8 @@ export type CopyOptions = LaneOptions &
     readonly topics: readonly string[]
     /** The same; null: none. */
     readonly groups: readonly string[] | null
+    /** Queues of an older release that are to be share groups in the target. */
+    readonly shareGroups?: readonly string[] | undefined
     /** Names at the target, by those at the source. The parts of a renamed queue are added when they are found. */
     readonly renamed: Map<string, string>
     /** For new topics, in place of what the source has. */

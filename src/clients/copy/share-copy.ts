@@ -1,6 +1,7 @@
 import { counted } from '../../shared/base/counted.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
-import { DIRECT } from '../../shared/metadata/share-config.ts'
+import { isOldQueue } from '../../shared/metadata/old-queues.ts'
+import { DIRECT, MIGRATES } from '../../shared/metadata/share-config.ts'
 import type { CopiedShare } from '../../shared/protocol/rest/copy-schemas.ts'
 import { type CopiedShareGroup, nameOf, type SourceGroup, type SourceShares, type Target } from './ends.ts'
 import type { CopyOptions } from './options.ts'
@@ -48,7 +49,7 @@ export class ShareCopy {
     return withMembers
   }
 
-  /** A direct queue accepts a record as soon as its schedule has the job. In a copy whose schedule lacks that, the job would be lost. */
+  /** A queue of release 0.7 or 0.8 accepts a record as soon as its schedule has the job. In a copy whose schedule lacks that, the job would be lost. */
   #isAheadOfSchedule({ groupId, shares }: ShareGroup): boolean {
     const schedule = this.#parts.planner.topic(scheduleNameOf(groupId))
     return shares.config?.[DIRECT] === 'true' && schedule?.partitions[0]?.isWhole === false
@@ -70,6 +71,10 @@ export class ShareCopy {
     const { renamed, isFollowing, tell } = this.#parts.options
     for (const { groupId, shares } of shareGroupsIn(groups)) {
       const notes = [...shares.notes, ...renamedGroupConfig(renamed, groupId, shares.config ?? {}).notes]
+      if (this.#migrationOf(groupId, shares)[MIGRATES] === 'true')
+        notes.push(
+          `it is a queue of an older release, and becomes a queue when its topic is promoted. If Kafka's share consumers are to read it, give --share-group ${groupId}`,
+        )
       const letters = shares.config?.[LETTER_TOPIC]
       if (letters && this.#parts.planner.topic(letters) === undefined)
         notes.push(`its dead-letter queue is not copied. Add --topic ${letters}`)
@@ -98,6 +103,12 @@ export class ShareCopy {
     ]
   }
 
+  /** Older releases do not tell whether share consumers have read one of their queues. */
+  #migrationOf(groupId: string, { config }: SourceShares): Record<string, string> {
+    if (config === null || !isOldQueue(config) || config[MIGRATES] === 'false') return {}
+    return { [MIGRATES]: `${!this.#parts.options.shareGroups?.includes(groupId)}` }
+  }
+
   /** Returns a group as the target is to have it. It has met no record beyond the end of the copy. */
   #expected({ groupId, shares }: ShareGroup): CopiedShareGroup {
     const { planner, options } = this.#parts
@@ -116,7 +127,10 @@ export class ShareCopy {
     )
     return {
       groupId: shareGroupName(options.renamed, groupId),
-      config: shares.config && renamedGroupConfig(options.renamed, groupId, shares.config).config,
+      config: shares.config && {
+        ...renamedGroupConfig(options.renamed, groupId, shares.config).config,
+        ...this.#migrationOf(groupId, shares),
+      },
       topics: shares.topics.flatMap(name => planner.topic(name)?.topic.name ?? []).sort(),
       partitions: partitions.sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1)),
     }

@@ -3,11 +3,11 @@ import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { unstoredResultReason } from '../../shared/protocol/rest/tracked-limits.ts'
+import { unstoredResultReason } from '../../shared/protocol/rest/status-limits.ts'
 import { QueueError, textOf } from './errors.ts'
+import { verdictWithoutResult } from './jobs/reports.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
-import { verdictWithoutResult } from './tracked/reports.ts'
 import type { Verdict } from './verdicts.ts'
 
 /** With two, a request that waits for a missing leader does not hold up all others. */
@@ -42,7 +42,7 @@ export class Acknowledger {
   unconfirmed = 0
   /** Those that must not travel with a request for jobs, and have had no response yet. */
   readonly #apart = new Set<Acknowledgement>()
-  /** Those whose partitions had no leader. They are repeated in requests of their own, so that they hold up no others. */
+  /** Those that found no leader. They are repeated in requests of their own, so that they hold up no others. */
   #undecided: Acknowledgement[] = []
   #repeating = 0
   readonly #size = new RequestSize()
@@ -127,18 +127,6 @@ export class Acknowledger {
     }
   }
 
-  /** A queue that is not direct refuses a whole request for the hold of one key. The outcomes go again without it, or all would run again. */
-  #dropKeyHolds(taken: readonly Acknowledgement[], error: unknown): boolean {
-    const { code, message } = queueErrorOf(error)
-    if (code !== 'INVALID_REQUEST' || !taken.some(({ verdict }) => 'holdsKey' in verdict)) return false
-    this.#parts.report(new QueueError(code, `the key is not held, and only the job waits: ${message}`))
-    for (const one of taken) this.#apart.delete(one)
-    const again = taken.map(one => ({ ...one, verdict: withoutKeyHold(one.verdict) }))
-    for (const one of again) if (holds(one)) this.#apart.add(one)
-    this.putBack(again)
-    return true
-  }
-
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
@@ -154,8 +142,7 @@ export class Acknowledger {
           const [one] = taken as [Acknowledgement]
           report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(error)), { cause: error }))
           return this.putBack([{ ...one, verdict: verdictWithoutResult(one.isChild, error) }])
-        } else if (this.#dropKeyHolds(taken, error)) return
-        else {
+        } else {
           const { code, message } = queueErrorOf(error)
           report(
             new QueueError(code, `${taken.length} jobs are not acknowledged, and may run again: ${message}`),
@@ -165,12 +152,6 @@ export class Acknowledger {
       }
     }
   }
-}
-
-function withoutKeyHold(verdict: Verdict): Verdict {
-  if (verdict.type !== 'release') return verdict
-  const { holdsKey: _, ...rest } = verdict
-  return rest
 }
 
 /** Such an outcome does not travel with a request for jobs: the next job would slip past a hold that is still on its way. */

@@ -1,17 +1,17 @@
 import { clearTimeout, setTimeout } from 'node:timers'
-import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/schedule-headers.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
-import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
+import { NAME_HEADER } from '../../shared/protocol/rest/status-limits.ts'
 import { QueueError } from './errors.ts'
 import { exactTextOf } from './exact-text.ts'
 import { type Codec, textIn, valueIn } from './job-value.ts'
+import { OwnChildren } from './jobs/children.ts'
+import type { JobCalls } from './jobs/job-calls.ts'
+import { type Reporting, Reports, verdictOf } from './jobs/reports.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
-import { OwnChildren } from './tracked/children.ts'
-import { type Reporting, Reports, refusedReports, verdictOf } from './tracked/reports.ts'
-import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
 import { chosenVerdict, type Verdict, WaitFor } from './verdicts.ts'
 
@@ -31,7 +31,7 @@ export type AttemptParts<Value> = {
   readonly codec: Codec
   readonly timeoutMs: number | undefined
   readonly locks: Locks
-  readonly calls: TrackedCalls
+  readonly calls: JobCalls
   readonly report: (error: unknown, job?: Job<Value>) => void
   /** Called once. The slot of the job is free then. */
   readonly ended: (attempt: Attempt<Value>, verdict: Verdict) => void
@@ -74,31 +74,20 @@ export class Attempt<Value> {
 
     const { status } = this.record
     const reportOwn = (error: unknown): void => report(error, this.#job)
-    const reports = status && new Reports(this.#parts, status, reportOwn)
+    const reports = new Reports(this.#parts, status, reportOwn)
     const children = new OwnChildren(this.#parts.calls, { queue, status, codec }, this.#abort)
-    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? refusedReports(reportOwn), children)
+    this.#job = jobOf(queue, this.record, value, this.#abort, reports, children)
     let waited: Promise<void> | undefined
     const waitFor = async (thrown: WaitFor): Promise<void> => {
-      await reports?.sent
+      await reports.sent
       if (!this.#isOver) waited ??= children.waitFor(thrown.children)
       return waited
     }
     try {
       const running = traceAttempt(this.#job, handler, waitFor)
       // Progress that the handler has not awaited must arrive before the end of its attempt.
-      if (reports !== undefined)
-        this.#end(
-          verdictOf(
-            await Promise.resolve(running).finally(() => reports.sent),
-            this.#parts,
-            this.record,
-            reportOwn,
-          ),
-        )
-      else {
-        await running
-        this.#end({ type: 'accept' })
-      }
+      const returned = await Promise.resolve(running).finally(() => reports.sent)
+      this.#end(verdictOf(returned, this.#parts, this.record, reportOwn))
     } catch (thrown) {
       const waiting = thrown instanceof WaitFor ? waitFor(thrown) : null
       const failure =
@@ -172,13 +161,8 @@ function headerOf({ headers }: ReceivedJob, name: string): string | null {
   return textIn(headers.findLast(header => header.name === name)?.value ?? null)
 }
 
-function idOf(record: ReceivedJob): string {
-  return (
-    record.status?.givenId ??
-    record.status?.id ??
-    headerOf(record, SCHEDULE_HEADERS.id) ??
-    `${record.partition}-${record.offset}`
-  )
+function idOf({ status }: ReceivedJob): string {
+  return status.givenId ?? status.id
 }
 
 function jobOf<Value>(
@@ -193,7 +177,7 @@ function jobOf<Value>(
   const own = (name: string): string | null => headerOf(record, name)
   const others = record.headers.filter(({ name }) => !OWN_HEADERS.includes(name))
   const id = idOf(record)
-  const parent = record.status?.parent
+  const parent = record.status.parent
   const dueAt = Number(own(SCHEDULE_HEADERS.dueAt) ?? timestamp)
   return {
     value,
@@ -212,8 +196,8 @@ function jobOf<Value>(
     parent: parent === undefined ? null : { queue: parent.queue, id: parent.id },
     children: () => children.list(),
     addChildren: given => children.add(given),
-    waits: record.status?.children?.waits ?? 0,
-    postponed: record.status?.postponed ?? null,
+    waits: record.status.children?.waits ?? 0,
+    postponed: record.status.postponed ?? null,
     partition,
     offset,
     timestamp,

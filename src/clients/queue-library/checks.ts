@@ -6,7 +6,7 @@ import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { mapSettings, QUEUE_SETTINGS } from '../../shared/base/queue-settings.ts'
 import { ruleOf, type ValueRule, wholeIn } from '../../shared/base/setting-rules.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
-import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import { STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import { invalid } from './errors.ts'
 import type {
   ConnectOptions,
@@ -138,8 +138,8 @@ const OF_JOB = {
     expected: 'a text of up to 1,000 characters',
     fits: value => isText(value) && value.length <= 1_000,
   },
-  priority: wholeIn(0, TRACKED_LIMITS.priority),
-  attempts: wholeIn(1, TRACKED_LIMITS.attempts),
+  priority: wholeIn(0, STATUS_LIMITS.priority),
+  attempts: wholeIn(1, STATUS_LIMITS.attempts),
   backoff: { ...BACKOFF, expected: `${BACKOFF.expected}; give its time as backoffMs` },
   backoffMs: wholeIn(0, DELAY_MS_MAX),
   backoffMaxMs: wholeIn(0, DELAY_MS_MAX),
@@ -153,13 +153,13 @@ const SHAPES = {
   dmqBackend: {
     ...CONNECT,
     newQueues: {
-      expected: 'an object such as { direct, fair, replicationFactor, historyMax }',
+      expected: 'an object such as { fair, replicationFactor, historyMax }',
       fits: isObject,
     },
   },
   newQueues: {
     direct: {
-      expected: "true, false or 'ifNew'",
+      expected: "true or 'ifNew'",
       fits: (value: unknown) => typeof value === 'boolean' || value === 'ifNew',
     },
     ...mapSettings('isForBullmq', ruleOf),

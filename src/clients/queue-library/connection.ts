@@ -5,12 +5,12 @@ import type { CreateQueueBody } from '../../shared/protocol/rest/queue-schemas.t
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { placeOf } from './events.ts'
+import { JobCalls } from './jobs/job-calls.ts'
+import { StatusClient } from './jobs/status-client.ts'
 import { Nodes } from './nodes.ts'
 import { JobQueue, type Shared } from './queue.ts'
 import { createQueue } from './queue-control.ts'
 import type { Sender } from './sender.ts'
-import { StatusClient } from './tracked/status-client.ts'
-import { TrackedCalls } from './tracked/tracked-calls.ts'
 import type {
   Connection,
   ConnectOptions,
@@ -56,9 +56,8 @@ export class ClusterConnection implements Connection, Shared {
       ...(from && { from: placeOf(from) }),
     }
     this.requireOpen('send')
-    const { topic, isDirect } = await createQueue(this.nodes, body as CreateQueueBody)
-    if (isDirect) this.tracked(name).calls.noteDirect(true)
-    return this.queue(name, { parse, format, lossyJson, track: rest.track, topic })
+    const { topic } = await createQueue(this.nodes, body as CreateQueueBody)
+    return this.queue(name, { parse, format, lossyJson, topic })
   }
 
   work<Value>(
@@ -98,9 +97,7 @@ export class ClusterConnection implements Connection, Shared {
   tracked(queue: string): StatusClient {
     const known = this.#tracked.get(queue)
     if (known !== undefined) return known
-    const isUnfinished = async (id: string): Promise<boolean> =>
-      !['done', 'completed', 'dead', undefined].includes((await this.queue(queue).job(id))?.phase)
-    const tracked = new StatusClient(new TrackedCalls(this.nodes, queue), isUnfinished)
+    const tracked = new StatusClient(new JobCalls(this.nodes, queue))
     this.#tracked.set(queue, tracked)
     this.#senders.set(`tracked ${queue}`, tracked.calls.sender)
     return tracked
@@ -117,10 +114,7 @@ export class ClusterConnection implements Connection, Shared {
     await Promise.all(Array.from(this.#workers, worker => worker.stop(options)))
     this.#isClosed = true
     for (const tracked of this.#tracked.values()) tracked.close()
-    // A send may go on in another sender, as when its queue turns out to be direct.
-    const draining = (): Promise<void>[] =>
-      [...this.#senders.values()].flatMap(sender => sender.draining ?? [])
-    while (draining().length > 0) await Promise.all(draining())
+    await Promise.all(this.#senders.values().map(sender => sender.draining))
     this.nodes.close()
   }
 

@@ -1,5 +1,4 @@
 import type { QueueParams } from '../../shared/protocol/rest/job-schemas.ts'
-import { phaseOf } from '../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import {
   type Parts,
@@ -13,7 +12,7 @@ import { type Codec, parsed, valueIn } from './job-value.ts'
 import type { Shared } from './queue.ts'
 import type { JobInfo } from './types.ts'
 
-/** A node may search three topics before it responds. */
+/** A node may search for a while before it responds. */
 const SEARCH_MS = 30_000
 
 export type NamedQueue = { readonly shared: Shared; readonly name: string; readonly codec: Codec }
@@ -40,10 +39,9 @@ export async function askAboutJobs<R extends Route>(
 }
 
 export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
-  const { record, status, topic: _, before: __, state: ___, ...facts } = job
+  const { record, status, state: _, ...facts } = job
   return {
     ...facts,
-    phase: phaseOf(job),
     name: job.name ?? status?.name ?? null,
     key: exactTextOf(record?.key ?? null),
     value: shownValueIn(record, codec) as Value | undefined,
@@ -58,7 +56,7 @@ export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
     ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
     ...(status?.postponed && { postponed: status.postponed }),
-    ...(phaseOf(job) === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
+    ...(job.phase === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),
   }
 }

@@ -1,4 +1,4 @@
-// The keys of a direct queue.
+// The keys of a queue.
 
 import type { KeyView } from '../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

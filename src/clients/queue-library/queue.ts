@@ -1,28 +1,22 @@
-import { commandLine } from '../../shared/base/command-line.ts'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { moveJob } from '../../shared/protocol/rest/client/move-job.ts'
-import { TicketWriter } from '../../shared/protocol/rest/client/ticket-writer.ts'
-import { UniqueWriter } from '../../shared/protocol/rest/client/unique-writer.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { Publisher, replay } from './events.ts'
-import type { CheckedJob, Way } from './job-lines.ts'
-import { asTracked, cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
+import type { CheckedJob } from './job-lines.ts'
+import { changeLine, checkedJob, jobLine } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
 import { type Codec, contentOfValue } from './job-value.ts'
+import { descendantsOf } from './jobs/children.ts'
+import type { StatusClient } from './jobs/status-client.ts'
 import { listKeys, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
 import { purge } from './purge.ts'
 import { setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
-import type { Place } from './send-order.ts'
-import { Sender, type SendResult } from './sender.ts'
+import type { Sender, SendResult } from './sender.ts'
 import { cancelFlow, countJobs, findJob, removeJob, retryJob, showFlow } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
-import { descendantsOf } from './tracked/children.ts'
-import type { Earlier } from './tracked/id-order.ts'
-import type { StatusClient } from './tracked/status-client.ts'
-import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type {
   ChildList,
   EventOptions,
@@ -71,9 +65,7 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly parse: QueueOptions<Value>['parse']
   readonly shared: Shared
   readonly codec: Codec
-  readonly #tracks: boolean
-  readonly #senders: Readonly<Record<Way | 'cancel', Sender>>
-  readonly #calls: TrackedCalls
+  readonly #sender: Sender
   readonly #repeats: Repeats
   readonly #publisher: Publisher
   readonly #lists: JobLists<Value>
@@ -81,7 +73,7 @@ export class JobQueue<Value> implements Queue<Value> {
   constructor(
     shared: Shared,
     name: string,
-    { parse, topic, format = 'json', lossyJson = false, track = false }: QueueOptions<Value>,
+    { parse, topic, format = 'json', lossyJson = false }: QueueOptions<Value>,
   ) {
     this.name = name
     const named = topic === false ? scheduleNameOf(name) : topic
@@ -89,48 +81,24 @@ export class JobQueue<Value> implements Queue<Value> {
     this.shared = shared
     this.parse = parse
     this.codec = { format, isLossy: lossyJson }
-    this.#tracks = track
-    const ifPlain =
-      this.topic === undefined ? '' : 'If it is not direct, it has no jobs of its own: use publish. '
-    const remedy = `${ifPlain}Look for it with dmq queue list, or create it with: ${commandLine('queue create', [name], { '--topic': this.topic })}`
-    const schedule = scheduleNameOf(name)
-    const noSchedule = `there is no queue ${name}, or it has no schedule. ${remedy}`
-    const { nodes } = shared
-    const { calls } = shared.tracked(name)
-    this.#calls = calls
-    const senderOf = (to: string, ifMissing: string, prefers: boolean): Sender =>
-      shared.sender(
-        prefers ? to : `${to} whatever its kind`,
-        () => new Sender(nodes, to, ifMissing, new TicketWriter(to, prefers)),
-      )
-    this.#senders = {
-      now: senderOf(name, `there is no queue ${name}. ${remedy}`, true),
-      later: senderOf(schedule, noSchedule, true),
-      cancel: senderOf(schedule, noSchedule, false),
-      tracked: calls.sender,
-      unique: shared.sender(
-        `${schedule} ${name}`,
-        () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, undefined, true)),
-      ),
-    }
+    this.#sender = shared.tracked(name).calls.sender
     this.#publisher = new Publisher(this, named)
-    this.#repeats = new Repeats(shared, name, this.topic, noSchedule)
+    this.#repeats = new Repeats(shared, name)
     this.#lists = new JobLists(this)
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
     const job = this.#checkedJob(value, options)
     await traceSend(this.name, [job], async ([traced]) => {
-      const own = this.#calls.isDirect ? asTracked(traced!) : traced!
-      const line = jobLine(own)
-      this.#requireRoom(wayOf(own))
-      if (outcomeOf(await this.#send(own, line, job.signal)) === 'duplicate') job.onDuplicate?.(job.id)
+      const line = jobLine(traced!)
+      this.#requireRoom()
+      if (outcomeOf(await this.#send(line, job.signal)) === 'duplicate') job.onDuplicate?.(job.id)
     })
     return job.id
   }
 
   #checkedJob(value: Value, options: SendOptions): CheckedJob {
-    const job = checkedJob(value, options, this.codec, this.#tracks)
+    const job = checkedJob(value, options, this.codec)
     const descendants =
       options.children && descendantsOf({ queue: this.name, id: job.id }, options.children, this.codec)
     return descendants?.length ? { ...job, descendants } : job
@@ -145,73 +113,22 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async cancel(id: string): Promise<void> {
-    const line = cancelLine(checkedName('the id', id))
-    this.#requireRoom('cancel')
-    const { idOrder, isDirect } = this.#calls
-    const since = performance.now()
-    const cancel = async ({ before, hasTracked }: Earlier): Promise<SendResult> => {
-      // The sender of plain delayed jobs keeps their order with cancels, and needs no wait for that.
-      const result = hasTracked ? null : await this.#senders.later.send(line)
-      if (result !== null && !this.#isToldDirect(result)) return result
-      await before
-      return this.#calls.afterWait(since, () => this.#senders.cancel.send(line))
-    }
-    outcomeOf(await idOrder.run(id, 'cancel', isDirect, earlier => this.#calls.watched(cancel(earlier))))
+    const line = changeLine({ unschedule: { id: checkedName('the id', id) } })
+    this.#requireRoom()
+    outcomeOf(await this.#send(line))
   }
 
-  #requireRoom(way: Way | 'cancel'): void {
+  async #send(line: string, signal?: AbortSignal): Promise<SendResult> {
+    const result = await this.#sender.send(line, signal)
+    const isMissing = typeof result !== 'string' && result.code === 'UNKNOWN_GROUP'
+    return isMissing
+      ? new QueueError('UNKNOWN_TOPIC', result.message, { mayBeStored: result.mayBeStored })
+      : result
+  }
+
+  #requireRoom(): void {
     this.shared.requireOpen('send')
-    this.#senders[way].requireRoom(way === 'tracked' ? this.#calls.sendOrder.waitingLength : 0)
-  }
-
-  #send(job: CheckedJob, line: string, signal: AbortSignal | undefined): Promise<SendResult> {
-    const { sendOrder, idOrder, sender } = this.#calls
-    if (job.tracking !== null && !job.isIdChosen && sendOrder.isEmpty) return sender.send(line, signal)
-    const place = sendOrder.enter()
-    const send = ({ before }: Partial<Earlier> = {}): Promise<SendResult> =>
-      job.tracking === null
-        ? this.#sendPlain(place, job, line, signal, before)
-        : this.#sendTracked(place, line, signal, before, performance.now())
-    return job.isIdChosen ? idOrder.run(job.id, 'add', job.tracking !== null, send) : send()
-  }
-
-  /** It keeps its place while it waits for a cancel of its id. */
-  #sendTracked(
-    place: Place,
-    line: string,
-    signal: AbortSignal | undefined,
-    before: Earlier['before'],
-    since: number,
-  ): Promise<SendResult> {
-    const calls = this.#calls
-    const send = async (): Promise<SendResult> =>
-      place.refusalOf?.(line) ?? calls.watched(calls.afterWait(since, () => calls.sender.send(line, signal)))
-    return calls.sendOrder.inTurn(place, { length: line.length, signal, before }, send)
-  }
-
-  async #sendPlain(
-    place: Place,
-    job: CheckedJob,
-    line: string,
-    signal: AbortSignal | undefined,
-    before: Earlier['before'],
-  ): Promise<SendResult> {
-    let result = await this.#senders[wayOf(job)].send(line, signal)
-    if (this.#isToldDirect(result))
-      try {
-        return this.#sendTracked(place, jobLine(asTracked(job)), signal, before, performance.now())
-      } catch (error) {
-        result = error as QueueError
-      }
-    this.#calls.noteResult(result)
-    this.#calls.sendOrder.leave(place)
-    return result
-  }
-
-  #isToldDirect(result: SendResult): boolean {
-    const isDirect = typeof result !== 'string' && result.code === 'QUEUE_IS_DIRECT'
-    if (isDirect) this.#calls.noteDirect(true)
-    return isDirect
+    this.#sender.requireRoom()
   }
 
   async sendMany(
@@ -230,12 +147,10 @@ export class JobQueue<Value> implements Queue<Value> {
     return traceSend(this.name, jobs, traced => this.#writeAll(traced, signal))
   }
 
-  async #writeAll(given: readonly CheckedJob[], signal: AbortSignal | undefined): Promise<string[]> {
-    const jobs = this.#calls.isDirect ? forAll(given, asTracked) : given
+  async #writeAll(jobs: readonly CheckedJob[], signal: AbortSignal | undefined): Promise<string[]> {
     const lines = forAll(jobs, jobLine)
-    this.shared.requireOpen('send')
-    for (const way of new Set(jobs.map(wayOf))) this.#requireRoom(way)
-    const results = await Promise.all(jobs.map((job, i) => this.#send(job, lines[i]!, job.signal ?? signal)))
+    this.#requireRoom()
+    const results = await Promise.all(jobs.map((job, i) => this.#send(lines[i]!, job.signal ?? signal)))
     for (const [i, { id, onDuplicate }] of jobs.entries()) if (results[i] === 'duplicate') onDuplicate?.(id)
     const failed = results.filter(result => typeof result !== 'string')
     if (failed.length === 0) return jobs.map(({ id }) => id)

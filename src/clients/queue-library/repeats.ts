@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { atPresentVersion } from '../../shared/protocol/rest/client/move-job.ts'
-import { isOfQueue } from '../../shared/protocol/rest/client/repeat-calls.ts'
 import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -10,6 +9,7 @@ import { checked, checkedName } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { contentOfText } from './exact-text.ts'
 import { checkHeaders, listed } from './job-lines.ts'
+import { noQueueText } from './jobs/job-calls.ts'
 import type { Ask } from './nodes.ts'
 import type { Shared } from './queue.ts'
 import type { RepeatingJob, RepeatOptions } from './types.ts'
@@ -17,16 +17,11 @@ import type { RepeatingJob, RepeatOptions } from './types.ts'
 /** The repeating jobs of one queue. */
 export class Repeats {
   readonly #shared: Shared
-  readonly #schedules: readonly string[]
   readonly #queue: string
-  readonly #ifMissing: string
 
-  /** A further queue that is not direct has no schedule, and keeps them in that of its `topic`. `ifMissing`: the message if there is neither. */
-  constructor(shared: Shared, queue: string, topic: string | undefined, ifMissing: string) {
+  constructor(shared: Shared, queue: string) {
     this.#shared = shared
-    this.#schedules = (topic === undefined ? [queue] : [queue, topic]).map(scheduleNameOf)
     this.#queue = queue
-    this.#ifMissing = ifMissing
   }
 
   async define(name: string, value: Content, options: RepeatOptions): Promise<RepeatingJob> {
@@ -41,12 +36,11 @@ export class Repeats {
       headers: listed(headers),
       every: every ?? everyMs,
     }
-    const defined = await this.#call((ask, params) => {
-      const queue = params.topic === this.#schedules[0] ? undefined : this.#queue
-      return atPresentVersion(version =>
-        ask(requestOf(routes.defineRepeat, { params, body: { ...body, queue, version } })),
-      )
-    })
+    const defined = await this.#call((ask, params) =>
+      atPresentVersion(version =>
+        ask(requestOf(routes.defineRepeat, { params, body: { ...body, version } })),
+      ),
+    )
     return repeatingJobOf(defined.body)
   }
 
@@ -57,7 +51,7 @@ export class Repeats {
       const { body } = await this.#call((ask, params) =>
         ask(requestOf(routes.listRepeats, { params, query: { after } })),
       )
-      all.push(...body.repeats.filter(one => isOfQueue(this.#queue, one)))
+      all.push(...body.repeats)
       after = body.next ?? undefined
     } while (after !== undefined)
     return all.sort((a, b) => (a.name < b.name ? -1 : 1)).map(repeatingJobOf)
@@ -68,9 +62,7 @@ export class Repeats {
     // Only one that exists is refused for its version. The request after that may be a repeat, which finds none.
     return this.#call(async (ask, params) => {
       return atPresentVersion(async version => {
-        const { body } = await ask(
-          requestOf(routes.stopRepeat, { params, body: { name, queue: this.#queue, version } }),
-        )
+        const { body } = await ask(requestOf(routes.stopRepeat, { params, body: { name, version } }))
         return body.wasRepeating || version > 0
       })
     })
@@ -83,7 +75,7 @@ export class Repeats {
         ask(
           requestOf(routes.runRepeat, {
             params,
-            body: { ...body, queue: this.#queue, version },
+            body: { ...body, version },
           }),
         ),
       )
@@ -92,13 +84,13 @@ export class Repeats {
 
   async #call<T>(call: (ask: Ask, params: { readonly topic: string }) => Promise<T>): Promise<T> {
     this.#shared.requireOpen('send')
-    for (const topic of this.#schedules)
-      try {
-        return await this.#shared.nodes.retry(ask => call(ask, { topic }))
-      } catch (error) {
-        if ((error as QueueError).code !== 'UNKNOWN_TOPIC') throw error
-      }
-    throw new QueueError('UNKNOWN_TOPIC', this.#ifMissing)
+    try {
+      return await this.#shared.nodes.retry(ask => call(ask, { topic: scheduleNameOf(this.#queue) }))
+    } catch (error) {
+      throw (error as QueueError).code === 'UNKNOWN_TOPIC'
+        ? new QueueError('UNKNOWN_TOPIC', noQueueText(this.#queue))
+        : error
+    }
   }
 }
 

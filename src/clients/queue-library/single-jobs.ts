@@ -1,23 +1,16 @@
 // Looks into one queue, and retries and removes its jobs.
 
 import type { FindJobQuery } from '../../shared/protocol/rest/one-job-schemas.ts'
-import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
-import { invalid, QueueError } from './errors.ts'
+import { invalid, type QueueError } from './errors.ts'
 import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
-import { nameOf } from './tracked/status-client.ts'
+import { nameOf } from './jobs/status-client.ts'
 import type { FlowJob, Job, JobCounts, JobInfo, OneRun, TrackedCounts, WhichJob } from './types.ts'
 
 export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promise<JobInfo<Value> | null> {
-  const query = positionOf(which)
-  const found = await askQueue(queue, routes.findJobAtStorage, { query })
-  if (found.jobs.length > 0) return infoOf(found.jobs[0]!, queue.codec)
-  if (!found.mayHaveMissed) return null
-  throw new QueueError(
-    'SEARCH_INCOMPLETE',
-    `the queue ${queue.name} has no job ${shown(which)} since ${new Date(found.searchedBackTo!).toISOString()}. ${olderRecordsText(query.id)}`,
-  )
+  const [job] = (await askQueue(queue, routes.findJobAtStorage, { query: positionOf(which) })).jobs
+  return job === undefined ? null : infoOf(job, queue.codec)
 }
 
 export async function retryJob(queue: NamedQueue, which: WhichJob): Promise<boolean> {
@@ -67,8 +60,7 @@ export async function countJobs(queue: NamedQueue): Promise<JobCounts> {
 function positionOf(which: WhichJob): FindJobQuery {
   if (typeof which === 'string') return { id: checkedName('the id', which), first: true }
   const { partition, offset, id, runId } = (which ?? {}) as Partial<Record<keyof Job<unknown>, unknown>>
-  // The run id of a plain job names no status.
-  if (typeof runId === 'string' && !(Number(partition) >= 0 && partition !== null)) return { runId }
+  if (typeof runId === 'string') return { runId }
   if (Number.isInteger(partition) && Number.isInteger(offset))
     return { partition: partition as number, offset: offset as number }
   if (typeof id === 'string') return { id, first: true }

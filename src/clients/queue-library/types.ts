@@ -56,30 +56,30 @@ export type QueueOptions<Value> = {
   readonly parse?: ((json: unknown) => Value | Promise<Value>) | undefined
   /** True: values and results may have a Set, Map, Error, Promise or NaN, which then arrives as `{}` or null. Default: they are refused. */
   readonly lossyJson?: boolean | undefined
-  /** True: `send` tracks each job. With `createQueue`, the jobs of all other senders are tracked too, from when a worker takes them. */
-  readonly track?: boolean | undefined
+  /** @deprecated Every job has a status. */
+  readonly track?: true | undefined
 }
 
 /** `text`: strings. `bytes`: a `Uint8Array`. In `json`, an integer whose digits `JSON.parse` would change is a `bigint`. */
 export type ValueFormat = 'json' | 'text' | 'bytes'
 
 export type QueueSettings = {
-  /** The first event of a new direct queue: a time ago such as `7d`, a date, or the committed offsets of a consumer group. Default: `earliest`. */
+  /** The first event of a new queue: a time ago such as `7d`, a date, or the committed offsets of a consumer group. Default: `earliest`. */
   readonly from?: 'earliest' | 'latest' | (string & {}) | Date | { readonly group: string } | undefined
   /** Configs of the topic, by Kafka's names. */
   readonly topicConfig?: Readonly<Record<string, string>> | undefined
-  /** False: the jobs of a new queue are records of its topic, which Kafka's consumers see, and have fewer features. True switches such a queue. Default: a new queue is direct, and an existing one stays as it is. */
-  readonly direct?: boolean | undefined
+  /** @deprecated It is true of every queue. */
+  readonly direct?: true | undefined
   // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
   /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
   readonly where?: string | undefined
   /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
   readonly keyBy?: string | undefined
-  /** The partitions of a new topic. Default: num.partitions of the cluster, or 1 if the queue has a rate or a limit of running jobs. */
+  /** The partitions of a new topic. Default: num.partitions of the cluster. */
   readonly partitions?: number | undefined
   /** The replicas of new topics. Default: 3, or as many as the cluster has hosts. */
   readonly replicationFactor?: number | undefined
-  /** The attempts of a job before it is dead. Default: 20, or 5 if the queue is not direct. */
+  /** The attempts of a job before it is dead. Default: 20. */
   readonly attempts?: number | undefined
   /** The lock duration (visibility timeout): a job is redelivered if its worker is silent for this long. In milliseconds. Default: 30 s. */
   readonly lockMs?: number | undefined
@@ -87,7 +87,7 @@ export type QueueSettings = {
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
   /** The first retry delay. In milliseconds. Default: 2 s. */
   readonly backoffMs?: number | undefined
-  /** The longest retry delay. In milliseconds. Default: 5 min, or 1 min if the queue is not direct, and no less than the first. */
+  /** The longest retry delay. In milliseconds. Default: 5 min, and no less than the first. */
   readonly backoffMaxMs?: number | undefined
   /** With key, the jobs of one key run one after the other. Default: none. */
   readonly order?: 'none' | 'key' | undefined
@@ -143,13 +143,13 @@ export interface Queue<Value> {
   stopRepeating(name: string): Promise<boolean>
   /** Runs a repeating job now, beside its usual times. */
   runNow(name: string): Promise<void>
-  /** Finds a job. Of several with one id, an unfinished one comes first, and then the newest. Null: there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
+  /** Finds a job. Of several with one id, an unfinished one comes first, and then the newest. Null: there is none. */
   job(which: WhichJob): Promise<JobInfo<Value> | null>
   /** Runs a job now that is dead, in a backoff, or scheduled. A parent first runs its failed descendants again. Resolves with false if it is in another state. */
   retry(which: WhichJob): Promise<boolean>
-  /** Finishes a job without running it; the signal of a running one aborts. Its descendants go too. Resolves with false if it is done, or there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
+  /** Finishes a job without running it; the signal of a running one aborts. Its descendants go too. Resolves with false if there is none. */
   remove(which: WhichJob): Promise<boolean>
-  /** Lists jobs, whether they are tracked or not. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
+  /** Lists jobs. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
   jobs(filter?: JobFilter): JobList<Value>
   /** Lists the children of a job, with their results. */
   children<Result = unknown>(which: string | OneRun): ChildList<Result>
@@ -163,17 +163,17 @@ export interface Queue<Value> {
   /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many it has dropped. */
   purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
-  /** Counts the jobs with one key, in a direct queue. */
+  /** Counts the jobs with one key. */
   key(key: string): Promise<KeyInfo>
-  /** Lists the keys of a direct queue that have the largest or the oldest backlogs. */
+  /** Lists the keys that have the largest or the oldest backlogs. */
   keys(filter?: KeyFilter): Promise<KeyInfo[]>
-  /** Pauses or resumes one key of a direct queue, or gives it its own weight or limits. */
+  /** Pauses or resumes one key, or gives it its own weight or limits. */
   setKey(key: string, settings: KeySettings): Promise<KeyInfo>
-  /** Resolves with the lines that a tracked job has logged, the oldest first. */
+  /** Resolves with the lines that a job has logged, the oldest first. */
   log(which: string | OneRun): Promise<string[]>
-  /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `RESULT_NOT_STORED`, `UNKNOWN_JOB` or `ABORTED`. */
+  /** Waits for a job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `RESULT_NOT_STORED`, `UNKNOWN_JOB` or `ABORTED`. */
   result<Result = unknown>(which: string | OneRun, options?: WaitOptions): Promise<Result>
-  /** Follows the tracked jobs. No event after it has resolved is missed without a `gap`. */
+  /** Follows what happens to the jobs. No event after it has resolved is missed without a `gap`. */
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
@@ -205,16 +205,16 @@ export type When = Delay & {
   readonly at?: Date | string | number | undefined
 }
 
-/** Each of these makes a tracked job, which has a status. */
 export type TrackOptions = {
-  readonly track?: boolean | undefined
+  /** @deprecated Every job has a status. */
+  readonly track?: true | undefined
   /** Says what kind of job it is. */
   readonly name?: string | undefined
   /** 1 is the most urgent, and 2,097,152 the least. Jobs without a priority go before all others. */
   readonly priority?: number | undefined
   /** In the place of the queue's. A crash uses none, so 1 means: do not repeat an error, but survive a crash. */
   readonly attempts?: number | undefined
-  /** In the place of the queue's backoff. What is left out of the three: exponential, from 2 s up to 1 min. */
+  /** In the place of the queue's backoff. What is left out of the three: exponential, from 2 s up to 5 min. */
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
   readonly backoffMs?: number | undefined
   readonly backoffMaxMs?: number | undefined
@@ -232,7 +232,7 @@ export type Keep = {
 
 export type SendOptions = When &
   TrackOptions & {
-    /** Jobs with one key go to one partition. In a queue with order by key they run one after the other. */
+    /** In a queue with order by key, the jobs with one key run one after the other. */
     readonly key?: string | undefined
     /** The job replaces a scheduled one with this id that still waits. Default: a random id. */
     readonly id?: string | undefined
@@ -243,7 +243,7 @@ export type SendOptions = When &
     readonly headers?: Readonly<Record<string, string>> | undefined
     /** Ends the send at once, with `ABORTED`. The error's `mayBeStored` says whether the job can still run. */
     readonly signal?: AbortSignal | undefined
-    /** The job runs when these have finished, and its delay begins then. All queues must be direct. */
+    /** The job runs when these have finished, and its delay begins then. */
     readonly children?: Iterable<NewChild> | undefined
   }
 
@@ -326,19 +326,18 @@ export type WhichJob =
   | OneRun
   | { readonly partition: number | null; readonly offset: number | null; readonly id?: string | null }
 
-/** The state of a job. `retrying`: in a backoff. `blocked`: by its key, or by its children. Only a tracked job is `completed`. */
+/** The state of a job. `retrying`: in a backoff. `blocked`: by its key, or by its children. */
 export type JobPhase = 'scheduled' | 'available' | 'running' | 'retrying' | 'blocked' | 'completed' | 'dead'
 
 /** Times are epoch milliseconds. What does not apply to its state is null. */
 export type JobInfo<Value> = {
   readonly id: string | null
-  /** No other job of its queue has it. A plain job has none. */
+  /** No other job of its queue has it. Left out, as the id is, for a user who may not read the queue's jobs. */
   readonly runId?: string
   /** True: it is dead, and no job with its key begins until it is retried or removed. */
   readonly holdsKey?: true
   readonly name: string | null
-  /** `done`: it is not tracked, and was accepted, removed or purged. */
-  readonly phase: JobPhase | 'done'
+  readonly phase: JobPhase
   /** Undefined: it is not of the queue's format, is too large, or may not be read. `parse` is not applied. */
   readonly value: Value | undefined
   readonly key: string | null
@@ -351,26 +350,27 @@ export type JobInfo<Value> = {
   readonly runningSince: number | null
   readonly dueAt: number | null
   readonly diedAt: number | null
-  /** Null for a dead job that is not tracked. */
-  readonly sentAt: number | null
-  /** Of its last attempt. A job that is not tracked has it only while it runs. */
+  readonly sentAt: number
+  /** Of its last attempt. */
   readonly startedAt: number | null
   /** When it has completed or died. */
   readonly finishedAt: number | null
-  /** 0: it has none. This and the next three are null for a job that is not tracked. */
-  readonly priority: number | null
+  /** 0: it has none. */
+  readonly priority: number
   readonly progress: unknown
   readonly result: unknown
-  /** The attempts that have not counted, if the job has a status. */
+  /** The attempts that have not counted. */
   readonly postponed?: { readonly count: number; readonly at: number; readonly reason: string }
   /** Only a dead job whose flow was cancelled has it. No redrive runs such a job, and `retry` does. */
   readonly isCancelled?: true
   /** Only a job has it that has completed without its result: why that could not be stored. */
   readonly resultError?: string
   /** The last ten, the oldest first. */
-  readonly failures:
-    | readonly { readonly at: number; readonly worker: string | null; readonly reason: string }[]
-    | null
+  readonly failures: readonly {
+    readonly at: number
+    readonly worker: string | null
+    readonly reason: string
+  }[]
   /** Only a blocked job has it. */
   readonly blockedBy?: 'key' | 'children'
   /** Only a child has it. */
@@ -401,7 +401,7 @@ export type JobFilter = {
 export type JobPage<Value> = JobInfo<Value>[] & {
   /** The `after` of the next page, or null at the end. */
   readonly next: string | null
-  /** False: a partition has no leader now, and some of its jobs are missing. */
+  /** False: the queue is being migrated, and some of its jobs are missing. */
   readonly isComplete: boolean
 }
 
@@ -428,7 +428,7 @@ export type PurgeOptions = {
 
 /** Null: that count is not known now, or the user may not see it. */
 export type JobCounts = {
-  /** Events that a direct queue has yet to make jobs of. `where` or a purge may skip some. */
+  /** Events that the queue has yet to make jobs of. `where` or a purge may skip some. */
   readonly unread: number
   readonly available: number
   readonly running: number
@@ -437,13 +437,13 @@ export type JobCounts = {
   /** By their keys, or by their children. */
   readonly blocked: number
   readonly scheduled: number | null
-  /** Tracked jobs that have succeeded, and are still kept. */
+  /** Jobs that have succeeded, and are still kept. */
   readonly completed: number | null
   readonly dead: number | null
-  /** False: a partition has no leader, so there may be more. */
+  /** False: the queue or a partition of its topic has no leader, so there may be more. */
   readonly isComplete: boolean
   readonly isPaused: boolean
-  /** Left out: the queue has never had a tracked job. Unfinished ones are in the counts above too. */
+  /** The same jobs by BullMQ's states, and totals. Left out: the queue has never had a job. */
   readonly tracked?: TrackedCounts
 }
 
@@ -578,11 +578,11 @@ export type Job<Value> = {
   readonly isLastAttempt: boolean
   /** As it was sent. */
   readonly name: string | null
-  /** Stores how far a tracked job has come: a percentage, or any JSON. It need not be awaited. */
+  /** Stores how far a job has come: a percentage, or any JSON. It need not be awaited. */
   progress(progress: unknown): Promise<void>
-  /** Adds a line to the log of a tracked job. It need not be awaited. */
+  /** Adds a line to the log of a job. It need not be awaited. */
   log(line: string): Promise<void>
-  /** Replaces the value of a tracked job. Its next attempt gets the new one. */
+  /** Replaces the value of a job. Its next attempt gets the new one. */
   update(value: Value): Promise<void>
   /** Null: it is no child. */
   readonly parent: { readonly queue: string; readonly id: string } | null
@@ -592,7 +592,7 @@ export type Job<Value> = {
   addChildren(children: Iterable<NewChild>): Promise<number>
   /** How often its handler has thrown `WaitFor`. */
   readonly waits: number
-  /** How often its handler has thrown `Retry` with `counts: false`, and the last reason. Null: never, or the job is a plain one. */
+  /** How often its handler has thrown `Retry` with `counts: false`, and the last reason. Null: never. */
   readonly postponed: { readonly count: number; readonly reason: string } | null
   readonly partition: number
   readonly offset: number
@@ -602,7 +602,7 @@ export type Job<Value> = {
   readonly signal: AbortSignal
 }
 
-/** What it returns is the result of a tracked job. */
+/** What it returns is the result of the job. */
 export type Handler<Value> = (job: Job<Value>) => unknown
 
 export type WorkOptions<Value = unknown> = {
@@ -655,7 +655,7 @@ export type RetryOptions = Delay & {
   readonly counts?: boolean | undefined
   /** True: no worker gets a job of this queue during the delay, as after a response of 429. */
   readonly holdsQueue?: boolean | undefined
-  /** True: the same for the jobs with its key, in a direct queue. */
+  /** True: the same for the jobs with its key. */
   readonly holdsKey?: boolean | undefined
   readonly cause?: unknown
 }

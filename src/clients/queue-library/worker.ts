@@ -12,12 +12,12 @@ import { Attempt, type AttemptParts } from './attempt.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { exactTextOf } from './exact-text.ts'
+import type { JobCalls } from './jobs/job-calls.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
 import { Poller } from './poller.ts'
 import type { JobQueue } from './queue.ts'
 import { messageOf, reasonOf } from './reasons.ts'
-import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
 import type { Verdict } from './verdicts.ts'
 
@@ -32,7 +32,7 @@ type Parts<Value> = {
   /** The most urgent first. */
   readonly queues: readonly Source<Value>[]
   readonly handler: Handler<Value>
-  readonly callsOf: (queue: string) => TrackedCalls
+  readonly callsOf: (queue: string) => JobCalls
 }
 
 /** What a worker has for each of its queues. `prefetched`: jobs that wait for a slot, in the order in which they came. */
@@ -242,7 +242,7 @@ export class QueueWorker<Value> implements Worker {
       if (hasBegun) attempt.lose('when its outcome arrived, the job was dead, purged, or with another worker')
     }
     const { receipt, status } = attempt.record
-    acknowledger.add({ receipt, verdict, isChild: status?.parent !== undefined, onLost })
+    acknowledger.add({ receipt, verdict, isChild: status.parent !== undefined, onLost })
     if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey))
       for (const other of prefetched)
         if (verdict.holdsQueue || exactTextOf(other.record.key) === exactTextOf(attempt.record.key))

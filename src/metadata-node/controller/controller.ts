@@ -53,16 +53,13 @@ export type ControllerParts = {
   readonly events: ControllerEvents
 }
 
-/** `topic`: the one that every storage node serves now. `topics`: all from which the queue takes jobs. */
-export type ServedQueue = { readonly topic: string; readonly topics: readonly string[] }
-
 /** The duties of the controller, with all their soft state; they end with the leadership. */
 export type Duties = {
   readonly term: number
   readonly proposer: Proposer
   readonly topics: Topics
-  /** Those under way, by the name of the queue. Null: its request was refused. */
-  readonly queueCreations: Map<string, Promise<ServedQueue | null>>
+  /** Those under way, by the name of the queue. False: its request was refused. */
+  readonly queueCreations: Map<string, Promise<boolean>>
   /** The commits under way that give a queue its `connection.db`, by the name of the queue. */
   readonly databaseClaims: Map<string, Promise<unknown>>
   readonly brokers: BrokerLifecycle

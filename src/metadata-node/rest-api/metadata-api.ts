@@ -231,7 +231,6 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDescribeRebalance,
   handleStopRebalance,
   handleDescribeFeatures,
-  handleUpdateFeatures,
   handleListConfigs,
   handleChangeConfigs,
   handleListQuotas,
@@ -295,6 +294,7 @@ const OVERVIEW = [
   handleShowTrends,
   handleShowDiff,
   handleShowSteps,
+  handleUpdateFeatures,
 ]
 /** Endpoints under `/api/v1/raft`. */
 export const RAFT = [

@@ -13,6 +13,7 @@ import { membersOf } from '../../metadata-node/raft/voters.ts'
 import { checkStorageSender } from '../../metadata-node/rest-api/check-sender.ts'
 import type { Context, LookoutContext } from '../../metadata-node/rest-api/context.ts'
 import { metadataApi, metadataSessionApi } from '../../metadata-node/rest-api/metadata-api.ts'
+import { OldQueueMigration } from '../../metadata-node/rest-api/queues/old-queues.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import { servedUrl } from '../../shared/base/node-address.ts'
@@ -217,6 +218,10 @@ export async function startMetadataServer(
     common.onBug(error, { method: 'SURVEY', url: '/figures' }),
   )
   listeners.push(now => lookout.leadershipChanged(now))
+  const oldQueues = new OldQueueMigration(context, error =>
+    common.onBug(error, { method: 'MIGRATE', url: '/queues' }),
+  )
+  listeners.push(() => oldQueues.look())
   const logRetention = retentionLogger(log, clock)
   lookout.survey.onRound = ({ groups }) =>
     logRetention(context.controller.dutiesOrNull === null ? [] : groups)
@@ -279,6 +284,7 @@ export async function startMetadataServer(
     async stop() {
       nodeSecurity.watch.stop()
       lookout.survey.stop()
+      oldQueues.stop()
       founding.stop()
       holders.stop()
       voter.stop()

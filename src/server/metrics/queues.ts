@@ -2,8 +2,9 @@ import type { Exposition } from '../../shared/base/exposition.ts'
 import { PHASES } from '../../shared/protocol/rest/job-phases.ts'
 import { cancelledIn, isAtLimit, stuckKeyMsOf } from '../../shared/protocol/rest/queue-counts.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-view-schemas.ts'
-import type { Jobs } from '../../storage-node/delivery/jobs.ts'
-import type { LedSchedule } from '../../storage-node/delivery/leader/led-schedule.ts'
+import type { LedSchedule } from '../../storage-node/jobs/leader/led-schedule.ts'
+import { MARKS } from '../../storage-node/jobs/rules/table/turn.ts'
+import type { Jobs } from '../../storage-node/wiring/jobs.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */
 export function queueMetrics(exposition: Exposition, read: () => readonly QueueRow[]): void {
@@ -11,7 +12,7 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
   exposition.gauges(
     {
       name: 'dmq_queue_phase_jobs',
-      help: 'Jobs of a queue that are scheduled, available, running, retrying, blocked, completed or dead, whether they are tracked or not.',
+      help: 'Jobs of a queue that are scheduled, available, running, retrying, blocked, completed or dead.',
       labels: ['queue', 'phase'],
     },
     tell => {
@@ -68,7 +69,7 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
   exposition.counters(
     {
       name: 'dmq_queue_tracked_finished_total',
-      help: 'Tracked jobs of a queue that have completed or failed.',
+      help: 'Jobs of a queue that have completed or failed.',
       labels: ['queue', 'state'],
     },
     tell => {
@@ -165,7 +166,7 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
 
 /** What happens to jobs at the node that leads their partitions or their schedule. */
 export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
-  const { delivery, schedules } = jobs
+  const { shares: delivery, schedules } = jobs
   const times = exposition.once(() => jobs.timesByQueue())
   const ofQueues = (name: string, help: string, kind: 'waits' | 'runs'): void =>
     exposition.latencies({ name, help, labels: ['queue'] }, tell => {
@@ -188,8 +189,19 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
       labels: ['queue', 'outcome'],
     },
     tell => {
-      for (const [queue, tally] of jobs.outcomesByQueue())
-        for (const [outcome, count] of Object.entries(tally)) tell(count, { queue, outcome })
+      for (const [queue, { directOutcomes }] of jobs.timesByQueue())
+        for (const [outcome, count] of Object.entries(directOutcomes)) tell(count, { queue, outcome })
+    },
+  )
+  exposition.counters(
+    {
+      name: 'dmq_share_group_outcomes_total',
+      help: 'Records of a share group that were delivered, accepted, released or rejected here, whose locks expired, that died, or were found deleted.',
+      labels: ['group', 'outcome'],
+    },
+    tell => {
+      for (const [group, tally] of jobs.shares.counters)
+        for (const [outcome, count] of Object.entries(tally)) tell(count, { group, outcome })
     },
   )
   exposition.gauge(
@@ -222,15 +234,13 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
     'Jobs of the schedule that its target refuses; 100 at most are counted.',
     ({ rounds }) => rounds.refused.length,
   )
-  ofEach(
-    'dmq_schedule_taken_ids',
-    'Ids of unique jobs that were delivered, and are still taken.',
-    one => one.schedule.markers,
+  ofEach('dmq_schedule_taken_ids', 'Ids that unique jobs have reserved for a time.', one =>
+    one.schedule.statuses.table.countMarked('notes', MARKS.reservesId),
   )
   ofEach(
     'dmq_schedule_duplicates_total',
-    'Unique jobs that were not stored, since their ids were taken.',
-    one => one.unique.duplicates,
+    'Jobs that were not stored, since their ids were taken.',
+    one => one.queue?.duplicates ?? 0,
   )
   ofEach('dmq_schedule_repeating_jobs', 'Repeating jobs of the schedule.', one => one.schedule.repeats.size)
   ofEach(
@@ -238,15 +248,10 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
     'Runs of repeating jobs that were skipped, since the one before was unfinished.',
     one => one.repeating.skipped,
   )
-  ofEach(
-    'dmq_schedule_repaired_jobs_total',
-    'Tracked jobs that were sent to their queue again, since it had dropped their records and nobody had finished them.',
-    one => one.trackedIfAny?.onTopic?.reconciler.repairs ?? 0,
-  )
   exposition.gauge(
     {
       name: 'dmq_schedule_room',
-      help: 'For how many more scheduled, tracked and repeating jobs and ids of unique jobs this node has room.',
+      help: 'For how many more jobs, delayed records and reserved ids this node has room.',
     },
     () => Math.max(0, schedules.capacity),
   )

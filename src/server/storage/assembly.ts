@@ -9,9 +9,7 @@ import { LedFigures } from '../../storage-node/broker/led-figures.ts'
 import { DeletedLogs } from '../../storage-node/broker/restores/deleted-logs.ts'
 import { RollbackNote } from '../../storage-node/broker/restores/rollback-note.ts'
 import { type Coordinators, startCoordinators } from '../../storage-node/coordinators/coordinators.ts'
-import { Jobs } from '../../storage-node/delivery/jobs.ts'
-import { readOldLetters } from '../../storage-node/jobs/dead/old-letters.ts'
-import { dropLeftLetters } from '../../storage-node/jobs/queue-jobs.ts'
+import { readOldLetters } from '../../storage-node/jobs/views/old-letters.ts'
 import { MetadataNodes } from '../../storage-node/node/metadata-nodes.ts'
 import { RecentVersions } from '../../storage-node/node/recent-versions.ts'
 import { StorageNode } from '../../storage-node/node/storage-node.ts'
@@ -23,6 +21,7 @@ import { storageSessionApi } from '../../storage-node/rest-api/storage-api.ts'
 import { send } from '../../storage-node/topics/partition-writer.ts'
 import { subscribedTopics } from '../../storage-node/topics/subscribed-topics.ts'
 import { TopicWriter } from '../../storage-node/topics/topic-writer.ts'
+import { Jobs } from '../../storage-node/wiring/jobs.ts'
 import type { AssemblyEvents, AssemblyOptions, AssemblyWorld, RecoveredDisk } from './assembly-parts.ts'
 import { createInternalTopic, createLetterTopic } from './internal-topics.ts'
 import { type KafkaServer, newKafkaServer } from './kafka-server.ts'
@@ -140,7 +139,6 @@ export class AssembledNode {
       onLetterFault: events.onLetterFault,
       onEviction: events.onEviction,
       topics: subscribedTopics(() => this.kafka.client, this.registry),
-      dropLetters: (queue, all) => dropLeftLetters(this.context, queue, all),
       oldLetters: (queue, topic, next) => readOldLetters(this.context, queue, topic, next),
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
       newProducerId: () => this.coordinators.producerIds.next(),

@@ -6,7 +6,6 @@ import type { Sockets } from '../../shared/io/sockets.ts'
 import type { Listener } from '../../shared/metadata/broker.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { Coordinators } from '../../storage-node/coordinators/coordinators.ts'
-import type { Jobs } from '../../storage-node/delivery/jobs.ts'
 import type { KafkaContext } from '../../storage-node/kafka-api/handler.ts'
 import { isProduce, KafkaApi, type KafkaGate } from '../../storage-node/kafka-api/kafka-api.ts'
 import { LeaderClient } from '../../storage-node/kafka-api/leader-client.ts'
@@ -16,6 +15,7 @@ import { RefusedBatches } from '../../storage-node/kafka-api/records/refused-bat
 import { ShareSessions } from '../../storage-node/kafka-api/share/share-sessions.ts'
 import type { StorageNode } from '../../storage-node/node/storage-node.ts'
 import type { Registry } from '../../storage-node/registry/registry.ts'
+import type { Jobs } from '../../storage-node/wiring/jobs.ts'
 import type { MemoryBudgets } from './memory-budgets.ts'
 import type { SecuredListener } from './secured-listeners.ts'
 
@@ -72,7 +72,7 @@ export function newKafkaServer(
     (request, from, tookEffect, loan) => api.answer(request, from, tookEffect, loan),
   )
 
-  const { delivery, schedules } = jobs
+  const { shares: delivery, schedules } = jobs
   const fetchSessions = new FetchSessions(budgets.fetchedPartitions, node.incarnationId)
   const api: KafkaApi = new KafkaApi(
     {

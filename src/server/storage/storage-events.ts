@@ -5,8 +5,8 @@ import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { LostTransaction } from '../../storage-node/coordinators/transactions/lost-transactions.ts'
-import type { SharePartitionLeader } from '../../storage-node/delivery/shares/share-partition-leader.ts'
 import type { BrokerEvents } from '../../storage-node/node/events.ts'
+import type { SharePartitionLeader } from '../../storage-node/share-groups/share-partition-leader.ts'
 import type { Log } from '../log/logger.ts'
 
 /** Logs the events of a storage node, a line for each. `keyFrom`: the source of its cluster key. */

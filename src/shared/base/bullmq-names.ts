@@ -36,11 +36,10 @@ export function displayNameOf(queue: string): string {
 
 type Settings = {
   readonly isBullmq: boolean | null
-  readonly tracksAll: boolean
   readonly deliveriesMax: number
 }
 
 /** Nothing marks the queues of 0.6 and 0.7, so their settings and names must tell. */
-export function isQueueOfBullmq(queue: string, { isBullmq, tracksAll, deliveriesMax }: Settings): boolean {
-  return isBullmq ?? (tracksAll && (deliveriesMax === BULLMQ_DELIVERIES || /_x[0-9a-f]{2}/.test(queue)))
+export function isQueueOfBullmq(queue: string, { isBullmq, deliveriesMax }: Settings): boolean {
+  return isBullmq ?? (deliveriesMax === BULLMQ_DELIVERIES || /_x[0-9a-f]{2}/.test(queue))
 }

@@ -179,7 +179,7 @@ export const ERRORS = {
     409,
     -1,
     false,
-    'The request has the header Prefer: direct, and its jobs are to be added to the direct queue.',
+    'dmq-queue 0.8 has written a job to the topic of its queue. It then adds it to the queue by itself.',
   ),
   LOCK_LOST: row(409, -1, false, 'The attempt that the request names has ended, or another has begun.'),
   JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while another job has its id.'),
@@ -187,13 +187,7 @@ export const ERRORS = {
     409,
     -1,
     false,
-    'The search for a job ended before the oldest record, so the job may exist: name it by its offset. Or a list has lost its place: begin it again.',
-  ),
-  TOO_MANY_REMOVED: row(
-    409,
-    -1,
-    true,
-    'A partition remembers no more removed jobs before workers have reached those that it has.',
+    'The job may be among those that a queue is still migrating: try again. Or a list has lost its place: begin it again.',
   ),
   VERSION_CHANGED: row(
     409,

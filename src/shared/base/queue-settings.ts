@@ -59,7 +59,7 @@ export const QUEUE_SETTINGS = {
   },
   partitions: {
     about: 'the partitions of a new topic',
-    usual: 'num.partitions of the cluster, or 1 if the queue has a rate or a limit of running jobs',
+    usual: 'num.partitions of the cluster',
     kind: 'count',
     range: [1, 10_000],
     flag: '-p, --partitions',
@@ -74,7 +74,7 @@ export const QUEUE_SETTINGS = {
   },
   attempts: {
     about: 'the attempts of a job before it is dead',
-    usual: '20, or 5 if the queue is not direct',
+    usual: '20',
     kind: 'count',
     range: [1, 1_000],
     flag: '--attempts',
@@ -107,7 +107,7 @@ export const QUEUE_SETTINGS = {
   },
   backoffMaxMs: {
     about: 'the longest retry delay',
-    usual: '5 min, or 1 min if the queue is not direct, and no less than the first',
+    usual: '5 min, and no less than the first',
     kind: 'duration',
     range: [0, DAY_MS],
     flag: '--backoff-max',

@@ -134,33 +134,31 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
 }
 
 const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
-  'dmq.share.fair': "true: the keys of a direct queue share its workers' slots.",
+  'dmq.share.fair': "true: the keys of a queue share its workers' slots.",
   'dmq.share.max.jobs.per.key':
-    'In a direct queue, a send is refused if its key has this number of unfinished jobs; 0: no limit.',
-  'dmq.share.rate.per.key': 'In a direct queue, the rate limit of each key, such as 10/s. Empty: no limit.',
-  'dmq.share.dead.holds.key':
-    'In a direct queue with order by key, no job begins behind a dead one with its key.',
-  'dmq.share.dead.max': 'How many dead jobs a direct queue keeps. 0: all.',
-  'dmq.share.dead.ms': 'How long a direct queue keeps a dead job. 0: until it is retried or removed.',
+    'In a queue, a send is refused if its key has this number of unfinished jobs; 0: no limit.',
+  'dmq.share.rate.per.key': 'In a queue, the rate limit of each key, such as 10/s. Empty: no limit.',
+  'dmq.share.dead.holds.key': 'In a queue with order by key, no job begins behind a dead one with its key.',
+  'dmq.share.dead.max': 'How many dead jobs a queue keeps. 0: all.',
+  'dmq.share.dead.ms': 'How long a queue keeps a dead job. 0: until it is retried or removed.',
   'dmq.share.stalls.max':
-    'The maximum number of stalls in a row, after which a job of a direct queue is dead. It is never above the attempts of the queue. 0: those.',
+    'The maximum number of stalls in a row, after which a job of a queue is dead. It is never above the attempts of the queue. 0: those.',
   'dmq.share.dead.usual': 'Up to this number of dead jobs raise no alert, and are no finding.',
   'dmq.share.history.max': 'How many completed jobs are kept. Each stays for a minute at least.',
   'dmq.share.history.ms': 'How long a completed job is kept. Each stays for a minute at least.',
   'dmq.share.bullmq':
-    'Whether commands and the console show the queue as one of BullMQ. guess: if it tracks all jobs, and has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
+    'Whether commands and the console show the queue as one of BullMQ. guess: if it has 100 attempts or an escaped name. Creating or changing the queue stores that guess.',
   'dmq.share.bullmq.db':
     'The connection.db of the first BullMQ program that has used the queue. Programs with another are refused. -1: there was none yet.',
   'dmq.share.from':
-    'When a direct queue was created, and with which event it has begun. It cannot be changed: a replay reads events again.',
+    'When a queue was created, and with which event it has begun. It cannot be changed: a replay reads events again.',
   'dmq.share.where': 'Only the events that match these comparisons become jobs.',
   'dmq.share.key.by': "The field of an event's value that is the key of its job. Empty: the record's key.",
   'dmq.share.topic.older':
     'True: the topic with the name of the queue was there before it, and stays when the queue is deleted.',
   'dmq.share.direct':
-    "Whether the leader of the queue's schedule hands out its jobs. All are tracked then, and those that are added there never enter the topic.",
-  'dmq.share.tracked':
-    'true: a job that was sent without tracking gets its status when a worker over HTTP takes it.',
+    'true: these are the configs of a queue, and not of a share group. Only the creation of a queue sets it.',
+  'dmq.share.tracked': 'Older releases have set it. It has no effect.',
   'dmq.share.limits.pinned':
     'true: createQueue and dmq queue create leave the rate and the limits of running jobs as they are.',
   'dmq.share.max.running':
@@ -170,6 +168,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
     'The most jobs that begin in a time, such as 100/1m. It is shared out among the partitions. Empty: no limit.',
   'dmq.share.rate.burst':
     'How many jobs of the rate may begin at once after a pause. 0: as many as the rate allows in 100 ms, and at least one.',
+  'dmq.share.migrates':
+    'True: the group has been a queue of release 0.8 or earlier, and becomes one of this release as soon as its topic can be read.',
   'dmq.share.order': 'key: a record waits while an earlier one with its key is unfinished.',
   'dmq.share.paused': 'true: no records are delivered. Those that are running can still be acknowledged.',
   'errors.deadletterqueue.copy.record.enable':

@@ -26,7 +26,7 @@
  * | 19 | a cluster is tied to its bucket; a clone keeps the tiers of its snapshot, and has a folder of its own; records that the bucket has lost are uploaded again; a recovered partition waits for its longest log through moves; the time of a rate may have nine digits; cron patterns take `#` and `?`; a schedule delivers each job once, and its own records name their kind and version; a retried dead job takes its id again; repeating jobs can be paused, and queues on one topic may give theirs the same name; the limits of a queue can be pinned, and are shared out among its partitions; the jobs of one state can be purged; a job can be locked before its record is committed; jobs can be tracked; the sessions and heartbeats of groups have defaults and bounds that can be set |
  * | 20 | in a clone, topics that allow unclean elections wait for their longest log too; what share consumers accept is stored; a result may be as large as a job, and has a record of its own; queues can be direct |
  * | 21 | a config says whether a queue is BullMQ's; a job whose result cannot be stored completes, and says why |
- * | 22 | a new topic can have replicas on hosts that are down; retention counts from a record's arrival; deletions are recorded for backups; a queue of BullMQ knows its `db`; cron patterns may have seconds |
+ * | 22 | a new topic can have replicas on hosts that are down; retention counts from a record's arrival; deletions are recorded for backups; a queue of BullMQ knows its `db`; cron patterns may have seconds; a queue keeps all its jobs in its own log, and reads its topic with a cursor; the queues of older releases are marked for their migration |
  */
 
 import { DmqError } from '../base/errors.ts'

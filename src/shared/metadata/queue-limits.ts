@@ -1,7 +1,7 @@
 // A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly,
 // so each of several partitions gets a part of them.
 
-import { commandLine, type Flags } from '../base/command-line.ts'
+import { commandLine } from '../base/command-line.ts'
 import { mapSettings, QUEUE_SETTINGS } from '../base/queue-settings.ts'
 import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
@@ -39,7 +39,7 @@ export function queueLimitFault(
   return `${LIMIT_CONFIGS.maxRunning} of the queue ${group} is ${running}, and ${topic} would have ${partitions} partitions, each of which must be able to run a job. Give it a limit of ${partitions} or more, or fewer partitions`
 }
 
-/** Returns why a group with this config has to be a direct queue. Null: it is one, or need not. */
+/** Returns why a group with this config has to be a queue. Null: it is one, or need not. */
 export function directFault(group: string, config: Config): string | null {
   if (config[DIRECT] === 'true') return null
   const setting = [
@@ -48,16 +48,15 @@ export function directFault(group: string, config: Config): string | null {
     Number(config[LIMIT_CONFIGS.maxJobsPerKey] ?? 0) > 0 && 'maxJobsPerKey',
   ].find(Boolean)
   if (setting === undefined) return null
-  return `${setting} needs a direct queue, and ${group} would be none. Leave it out, or make the queue direct with: ${commandLine('queue create', [group], { '--direct': true })}`
+  return `${setting} needs a queue, and ${group} is a share group. Leave it out, or make it a queue with: ${commandLine('queue create', [group])}`
 }
 
-/** Returns why a group cannot change its delivery. The topic and the schedule each know only the jobs of a key that they have. */
+/** Logs of the levels before 22 have such refusals, and must replay to the same state. */
 export function switchFault(group: string, before: Config, after: Config): string | null {
-  const isDirect = after[DIRECT] === 'true'
   const isOrdered = [before, after].every(config => config['dmq.share.order'] === 'key')
-  if (!isOrdered || isDirect === (before[DIRECT] === 'true')) return null
-  const create = (flags: Flags): string => commandLine('queue create', [group], flags)
-  return `${group} has order by key, which would not hold while it changes ${isDirect ? 'to' : 'from'} direct delivery. Stop its senders and let its jobs finish. Then run: ${create({ '--order': 'none' })} && ${create({ [isDirect ? '--direct' : '--no-direct']: true, '--order': 'key' })}`
+  return isOrdered && (after[DIRECT] === 'true') !== (before[DIRECT] === 'true')
+    ? `${group} has order by key, and cannot change ${DIRECT} at this metadata.version. Run: dmq features upgrade`
+    : null
 }
 
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */
@@ -81,7 +80,8 @@ export function limitedTopicFault(image: Image, { name, config }: Topic, partiti
 export function rulesOfPartition(rules: ShareRules, partitions: number, partition: number): ShareRules {
   const { rate, runningMax } = rules
   // Its records wait for the cursor, which must find each as it was.
-  if (rules.isDirect) return { ...rules, rate: null, runningMax: 0, deliveriesMax: Number.POSITIVE_INFINITY }
+  if (rules.subscription !== null)
+    return { ...rules, rate: null, runningMax: 0, deliveriesMax: Number.POSITIVE_INFINITY }
   if (partitions <= 1 || (rate === null && runningMax === 0)) return rules
   const partOf = (whole: number): number =>
     Math.max(1, Math.floor(whole / partitions) + (partition < whole % partitions ? 1 : 0))

@@ -1,5 +1,6 @@
 // Which queues subscribe to which topic, and where they have begun.
 
+import { commandLine } from '../base/command-line.ts'
 import type { Image } from './image.ts'
 import { scheduleNameOf } from './schedule-topic.ts'
 import { DIRECT, FROM, KEY_BY, shareRulesOf, WHERE } from './share-config.ts'
@@ -25,7 +26,7 @@ export function startIn(from: string): Start {
   return kind === 'time' ? { time: Number(rest) } : { group: rest }
 }
 
-/** True if the queue has had plain jobs until it got this {@link FROM}. */
+/** True if the queue has been a share group until it got this {@link FROM}. */
 export function isSwitched(from: string): boolean {
   return from !== '' && startIn(from) === 'shareGroup'
 }
@@ -44,7 +45,7 @@ export function hasNoTopic(image: Image, queue: string): boolean {
   return topicOfQueue(image, queue) === scheduleNameOf(queue)
 }
 
-/** Undefined: the queue is not direct, has no topic, or that is deleted. */
+/** Undefined: it is no queue, has no topic, or that is deleted. */
 export function subscribedTopicOf(image: Image, queue: string): Topic | undefined {
   return hasSubscription(image, queue) && !hasNoTopic(image, queue)
     ? image.topic(topicOfQueue(image, queue))
@@ -82,12 +83,14 @@ export function subscriptionFault(group: string, before: Config, after: Config):
   const wasDirect = before[DIRECT] === 'true'
   const isDirect = after[DIRECT] === 'true'
   if (wasDirect && !isDirect)
-    return `${group} is a direct queue, and stays one. To write what the consumers of its topic see, use publish`
-  const mayBegin =
-    Object.keys(before).length === 0 || (!wasDirect && startIn(after[FROM] ?? '') === 'shareGroup')
+    return `${group} is a queue, and stays one. To write what the consumers of its topic see, use publish`
+  // A restore of release 0.7 or 0.8 brings a queue without that config.
+  const mayBegin = Object.keys(before).length === 0 || (!wasDirect && FROM in after)
+  if (!mayBegin && isDirect && !wasDirect)
+    return `${group} is a share group. To make a queue of it, run: ${commandLine('queue create', [group])}`
   if (!mayBegin && (before[FROM] ?? '') !== (after[FROM] ?? ''))
     return `${FROM} of ${group} is set when the queue is created, and cannot be changed. To read events again: dmq queue replay`
   if (!isDirect && (after[FROM] || after[WHERE] || after[KEY_BY]))
-    return `from, where and keyBy need a direct queue, and ${group} is none. Make it one, or create another queue on its topic`
+    return `from, where and keyBy need a queue, and ${group} is a share group`
   return null
 }

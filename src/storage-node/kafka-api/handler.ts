@@ -12,11 +12,11 @@ import type { ProducerIds } from '../coordinators/producer-ids.ts'
 import type { MarkerWriter } from '../coordinators/transactions/marker-writer.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
 import type { WriteCheck } from '../coordinators/transactions/write-check.ts'
-import type { Jobs } from '../delivery/jobs.ts'
-import type { Schedules } from '../delivery/leader/schedules.ts'
-import type { Delivery } from '../delivery/shares/delivery.ts'
+import type { Schedules } from '../jobs/leader/schedules.ts'
 import type { ControllerRequests } from '../node/controller-requests.ts'
 import type { Registry } from '../registry/registry.ts'
+import type { ShareLeaders } from '../share-groups/share-leaders.ts'
+import type { Jobs } from '../wiring/jobs.ts'
 import type { LeaderClient } from './leader-client.ts'
 import type { Login } from './login/login.ts'
 import type { FetchSessions } from './records/fetch-sessions.ts'
@@ -31,7 +31,7 @@ export type KafkaContext = {
   readonly security: Security
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
-  readonly delivery: Delivery
+  readonly delivery: ShareLeaders
   readonly schedules: Schedules
   readonly cursorOf: Jobs['cursorOf']
   readonly transactions: TransactionCoordinator

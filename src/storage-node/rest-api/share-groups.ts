@@ -32,7 +32,7 @@ export async function describeShareGroup(
       partitions: [...one.partitions],
     })),
   }))
-  const { partitions } = await context.jobs.queues.describeTopics(group.id)
+  const partitions = await context.jobs.groups.partitionsOf(group)
   return {
     groupId: group.id,
     state: group.state,

@@ -18,7 +18,7 @@ import { serveCallStreams } from '../../shared/rest/stream/call-streams.ts'
 import type { StorageContext } from './context.ts'
 import { handleStoreAuditEvents } from './endpoints/audit-events.ts'
 import { handleCheckBucket, handleCountDeletions } from './endpoints/bucket.ts'
-import { handleChangeJobs, handlePurgeQueue } from './endpoints/bulk-changes.ts'
+import { handleChangeJobs } from './endpoints/bulk-changes.ts'
 import {
   handleCommitForGroup,
   handleDeleteCoordinatedGroup,
@@ -32,6 +32,12 @@ import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
 import { handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
+import {
+  handleChangeTrackedJobs,
+  handleReadJobEvents,
+  handleReadTrackedJobs,
+  handleTellPresence,
+} from './endpoints/job-changes.ts'
 import { handleSearchJobs, handleShowOldestJobs } from './endpoints/job-lists.ts'
 import { handleAcknowledgeJobs, handleReceiveInOrder, handleReceiveJobs } from './endpoints/jobs.ts'
 import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
@@ -60,8 +66,8 @@ import {
   handleListJobs,
   handleListLetters,
   handleOpenQueue,
-  handleRedriveQueue,
   handleResumeQueue,
+  handleSurveyShareGroup,
 } from './endpoints/queues.ts'
 import { handleDeleteRecords, handleReadRecords, handleWriteRecords } from './endpoints/records.ts'
 import {
@@ -73,14 +79,12 @@ import {
   handleStopRepeat,
 } from './endpoints/repeats.ts'
 import { handleReplayQueue } from './endpoints/replay.ts'
-import { handleMoveScheduledJob, handleShowSchedule } from './endpoints/schedules.ts'
-import { handleStorageStatus } from './endpoints/status.ts'
 import {
-  handleChangeTrackedJobs,
-  handleReadJobEvents,
-  handleReadTrackedJobs,
-  handleTellPresence,
-} from './endpoints/tracked-jobs.ts'
+  handleCancelDelayedRecords,
+  handleMoveScheduledJob,
+  handleShowSchedule,
+} from './endpoints/schedules.ts'
+import { handleStorageStatus } from './endpoints/status.ts'
 import {
   handleAbortCoordinatedTransaction,
   handleDescribeCoordinatedTransaction,
@@ -120,6 +124,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleReadTrackedJobs,
   handleReadJobEvents,
   handleShowSchedule,
+  handleCancelDelayedRecords,
   handleMoveScheduledJob,
   handleSendUniqueJobs,
   handleListRepeats,
@@ -155,8 +160,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handlePassOnLimits,
   handlePassOnPurge,
   handleResumeQueue,
-  handleRedriveQueue,
-  handlePurgeQueue,
+  handleSurveyShareGroup,
   handleDeleteQueue,
   handleCopyRecords,
   handleCopyGroups,

@@ -7,7 +7,7 @@ import { EARLIEST, LATEST } from '../../shared/protocol/kafka/apis/list-offsets.
 import { offsetFetch } from '../../shared/protocol/kafka/apis/offset-fetch.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
 import { schemaIdOf } from '../../shared/schemas/wire.ts'
-import type { DecodedValue, Topics } from '../delivery/subscription/topics.ts'
+import type { DecodedValue, Topics } from '../jobs/subscription/topics.ts'
 import type { LeaderClient } from '../kafka-api/leader-client.ts'
 import type { Registry } from '../registry/registry.ts'
 import { decoderOf } from './record-decoder.ts'

@@ -3,8 +3,9 @@ import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { OddServer } from '../../copy/odd-server.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
+import { LEVEL_OF_0_8 } from './queue-states.ts'
 import { LARGE, linesOf, numbered, produce } from './records.ts'
-import { Scene, type Subject } from './scene.ts'
+import { isStoredAt, Scene, type Subject } from './scene.ts'
 
 /** The levels of the releases that brought each format. Backups themselves have no level. */
 const FORMAT_1 = 16
@@ -15,12 +16,12 @@ const sourceOf = (scene: Scene) => ['--from', `kafka://localhost:${scene.kafkaPo
 const endpointOf = (server: OddServer) => ['--s3-endpoint', `http://127.0.0.1:${server.port}`]
 
 /** Verifies a backup, and restores it into an empty cluster. */
-async function restored(scene: Scene, ...from: string[]): Promise<Scene> {
+async function restored(scene: Scene, from: string[], flags: string[] = []): Promise<Scene> {
   await copy(scene, '--from', ...from, '--verify')
   const target = await Scene.prepare(scene.release)
   try {
     await target.start(...target.cluster.all)
-    await copy(target, '--from', ...from, '--to', target.metadata.url, '--finish')
+    await copy(target, '--from', ...from, '--to', target.metadata.url, '--finish', ...flags)
     return target
   } catch (error) {
     await target[Symbol.asyncDispose]()
@@ -35,10 +36,14 @@ export function folderBackup(held: readonly Subject[]): Subject {
     since: FORMAT_1,
     write: async scene => void (await copy(scene, ...sourceOf(scene), '--to', scene.path('backup'))),
     async read(scene) {
-      await using target = await restored(scene, scene.path('backup'))
+      // A backup of 0.8 does not tell that share consumers have read this queue.
+      const kept = scene.release.level === LEVEL_OF_0_8 ? ['--share-group', 'shared-jobs'] : []
+      await using target = await restored(scene, [scene.path('backup')], kept)
       const contents: Record<string, unknown> = {}
-      for (const { name, since, read, readRestored = read } of held)
-        if (since <= scene.release.level) contents[name] = await readRestored(target)
+      for (const { name, read, readRestored = read } of held.filter(one =>
+        isStoredAt(scene.release.level, one),
+      ))
+        contents[name] = await readRestored(target)
       return contents
     },
     comparable: contents =>
@@ -76,7 +81,7 @@ export const bucketBackup: Subject = {
     const cwd = scene.path('backup-bucket')
     for (const key of globSync('**', { cwd }))
       if (statSync(join(cwd, key)).isFile()) server.objects.set(key, readFileSync(join(cwd, key)))
-    await using target = await restored(scene, 's3://backups', ...endpointOf(server))
+    await using target = await restored(scene, ['s3://backups', ...endpointOf(server)])
     return await linesOf(target, 'large', 12)
   },
 }

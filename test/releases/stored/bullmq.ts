@@ -7,6 +7,7 @@ import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
 import { Application } from '../../bullmq/application.ts'
 import { until } from '../../harness/until.ts'
 import { configsOf, HOUR_MS } from './jobs.ts'
+import { withoutActive } from './migrated.ts'
 import type { Scene, Subject } from './scene.ts'
 import { afterStall, errorOf, eventsOf, STATES } from './tracked-jobs.ts'
 
@@ -97,19 +98,25 @@ export const bullMqQueue: Subject = {
       configs: await configsOf(scene, QUEUE),
     }
   },
+  comparable: read => ({
+    ...read,
+    jobs: withoutActive(read.jobs, ({ name }) => name === 'active', ['delay']),
+  }),
   readRestored: scene => afterStall(scene, QUEUE, bullMqQueue),
   async use(scene) {
     await using app = open(scene)
     const { queue } = app
-    // Release 0.6 has stored nothing that tells these from the scheduled jobs, and from those with a dead letter.
+    // The job that was active has stayed so, or is retrying since it ran on a topic.
     await until('the failed job is counted as dead, and the one in a backoff as retrying', async () => {
       const { phases } = await scene.get(`/queues/${QUEUE}`)
-      return phases.dead === 1 && phases.retrying === 1 && phases.scheduled === 2
+      return phases.dead === 1 && phases.retrying + phases.running === 2 && phases.scheduled === 2
     })
+    const active = (await queue.getJobs(['active', 'delayed'])).find(({ name }) => name === 'active')!
+    await scene.dmq('job', 'remove', QUEUE, active.id!)
+    await queue.setGlobalConcurrency(1)
     const worker = app.worker()
     const run = async (): Promise<string> => {
       const job = await next(worker)
-      // The job that was active at the release takes the other place.
       assert.equal(await queue.isMaxed(), true)
       await complete(job, 'resumed')
       return job.name
@@ -138,8 +145,6 @@ export const bullMqQueue: Subject = {
     // The counter of ids goes on: an id that is given out again would make this job a duplicate.
     await queue.add('new', {})
     assert.equal(await run(), 'new')
-    const [active] = await queue.getActive()
-    await active!.moveToCompleted('late', '0', false)
-    assert.deepEqual(await queue.getJobCounts('active', 'completed'), { active: 0, completed: 11 })
+    assert.deepEqual(await queue.getJobCounts('active', 'completed'), { active: 0, completed: 10 })
   },
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { connect } from '../../../src/clients/queue-library/index.ts'
 import { SCHEDULES_KEEP_STATE, TOPICS_ARE_QUEUES } from '../../../src/shared/metadata/features.ts'
 import { until } from '../../harness/until.ts'
+import { deadJobs, unfinishedJobs, withoutTimesOfWriting } from './migrated.ts'
 import type { Scene, Subject } from './scene.ts'
 
 export const HOUR_MS = 3_600_000
@@ -76,6 +77,12 @@ export const jobs: Subject = {
     accounts: await scene.get('/queues/accounts/jobs'),
     configs: await configsOf(scene, 'mails', 'accounts'),
   }),
+  comparable: read => ({
+    ...read,
+    mails: unfinishedJobs(read.mails),
+    dead: deadJobs(read.dead),
+    accounts: unfinishedJobs(read.accounts),
+  }),
   async use(scene) {
     await using connection = connectTo(scene)
     await connection.queue('mails').reschedule('delayed', { delayMs: 0 })
@@ -110,6 +117,11 @@ export const jobControl: Subject = {
     delayed: await scene.get('/schedules/reports.scheduled?limit=10'),
     repeating: await scene.get('/schedules/reports.scheduled/repeats'),
     configs: await configsOf(scene, 'reports'),
+  }),
+  comparable: read => ({
+    ...read,
+    jobs: unfinishedJobs(read.jobs),
+    delayed: withoutTimesOfWriting(read.delayed),
   }),
   async use(scene) {
     await using connection = connectTo(scene)

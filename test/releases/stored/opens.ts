@@ -49,13 +49,13 @@ export function testDataOf(name: string): void {
         else {
           scene.storage.start()
           await namesTheRemedy(scene.storage, level)
-          await scene.dmq('features', 'upgrade', '--timeout', '2m')
+          await scene.dmq('features', 'upgrade', '--yes', '--timeout', '2m')
           await scene.cluster.ready()
         }
         const early = subjectsAt(level, { withBackups: signal === 'SIGTERM' }).filter(one => !one.rests)
         assertSame(await contentsOf(scene, early))
 
-        await scene.dmq('features', 'upgrade', '--timeout', '2m')
+        await scene.dmq('features', 'upgrade', '--yes', '--timeout', '2m')
         for (const node of [scene.storage, scene.metadata]) assert.equal(await node.end('SIGTERM'), 0)
         await scene.start(...scene.cluster.all)
         const subjects = subjectsAt(level, { withBackups: false })

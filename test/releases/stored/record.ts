@@ -4,15 +4,16 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { CALLERS_ARE_KNOWN } from '../../../src/shared/metadata/features.ts'
 import type { Cluster } from '../../harness/cluster.ts'
+import { main } from '../../harness/program.ts'
 import { until } from '../../harness/until.ts'
 import { ENDINGS, type Ending, save } from './archive.ts'
 import { Logins } from './logins.ts'
 import { type Release, Scene } from './scene.ts'
 import { contentsOf, subjectsAt } from './subjects.ts'
 
-/** Lets a release write all that it can store, and saves its folders with what it reads from them. */
-export async function recordData(name: string, program: string): Promise<void> {
-  const release: Release = { program, level: await levelOf(program), shiftMs: 0 }
+/** Lets this release write all that it can store, and saves its folders with what it reads from them. */
+export async function recordData(name: string): Promise<void> {
+  const release: Release = { program: main, level: await levelOf(main), shiftMs: 0 }
   const folder = mkdtempSync(join(tmpdir(), 'dmq-release-'))
   try {
     const logins = release.level >= CALLERS_ARE_KNOWN ? { logins: await recordLogins(release, folder) } : {}
@@ -34,7 +35,7 @@ async function recordScene(release: Release, folder: string) {
   await using scene = await Scene.prepare(release)
   await scene.start(...scene.cluster.all)
   const subjects = subjectsAt(release.level, { withBackups: true })
-  for (const { write } of subjects) await write(scene)
+  for (const { write } of subjects) await write!(scene)
   const contents = await contentsOf(scene, subjects)
 
   const metadata = {} as Record<Ending, unknown>

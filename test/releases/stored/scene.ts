@@ -17,9 +17,11 @@ export type Subject = {
   readonly name: string
   /** The level of the first release that stores it. */
   readonly since: number
-  /** True: it has a direct queue, which rests until the level is raised. */
+  /** True: it has a queue, which rests until the level is raised. */
   readonly rests?: true
-  write(scene: Scene): Promise<void>
+  /** The level of the last release that could store it. Left out: this one can, by `write`. */
+  readonly upTo?: number
+  write?(scene: Scene): Promise<void>
   /** Changes nothing. Later releases may add fields to what it returns. */
   read(scene: Scene): Promise<unknown>
   /** Leaves out, of what any release has read, that which the changelog says has changed. */
@@ -117,4 +119,8 @@ export class Scene {
   [Symbol.asyncDispose](): Promise<void> {
     return this.cluster[Symbol.asyncDispose]()
   }
+}
+
+export function isStoredAt(level: number, { since, upTo = level }: Subject): boolean {
+  return since <= level && level <= upTo
 }

@@ -10,12 +10,12 @@ import {
 } from '../../harness/kafka/share-consumer.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { configsOf, connectTo } from './jobs.ts'
+import { configsOf } from './jobs.ts'
 import { LEVEL_OF_0_8 } from './queue-states.ts'
 import { produce } from './records.ts'
 import type { Scene, Subject } from './scene.ts'
 
-/** `shared-jobs` is a queue of `createQueue`, and the others are only share groups. */
+/** In 0.8, `shared-jobs` was a queue of `createQueue`. */
 const TOPICS_BY_GROUP = {
   'one-topic': ['shared-a'],
   'two-topics': ['shared-a', 'shared-b'],
@@ -56,10 +56,8 @@ export const shareGroups: Subject = {
   name: 'groups of share consumers',
   since: LEVEL_OF_0_8,
   async write(scene) {
-    await using connection = connectTo(scene)
-    await connection.createQueue('shared-jobs', { partitions: 1, backoff: 'off' })
-    for (const topic of ['shared-a', 'shared-b']) await createTopic(scene.cluster, topic)
-    for (const group of ['one-topic', 'two-topics'])
+    for (const topic of ['shared-a', 'shared-b', 'shared-jobs']) await createTopic(scene.cluster, topic)
+    for (const group of Object.keys(TOPICS_BY_GROUP))
       await scene.dmq('config', 'set', '--group', group, 'share.auto.offset.reset=earliest')
     const topics = [...new Set(Object.values(TOPICS_BY_GROUP).flat())]
     const write = (values: readonly string[]) =>
@@ -70,10 +68,6 @@ export const shareGroups: Subject = {
     await write(VALUES)
     for (const entry of Object.entries(TOPICS_BY_GROUP))
       await consume(scene, entry, VALUES.length * entry[1].length, verdictIn)
-    await until('the dead letter is written', async () => {
-      const [dead] = await connection.queue('shared-jobs').jobs({ state: 'dead' })
-      return dead?.phase === 'dead'
-    })
     await write(['unread'])
   },
   async read(scene) {

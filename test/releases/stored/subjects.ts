@@ -5,13 +5,17 @@ import { bullMqFlows, flows } from './flows.ts'
 import { jobControl, jobs } from './jobs.ts'
 import { QUEUE_STATES } from './queue-states.ts'
 import { groupsAndRecords, tiers, transactionalIds } from './records.ts'
-import { resting, type Scene, type Subject } from './scene.ts'
+import { isStoredAt, resting, type Scene, type Subject } from './scene.ts'
 import { schemas } from './schemas.ts'
 import { shareGroups } from './share-groups.ts'
 import { settings, topics } from './topics.ts'
 import { trackedJobs } from './tracked-jobs.ts'
 
-const OF_DIRECT_QUEUES = [directJobs, fairKeys, flows, bullMqFlows].map(resting)
+const OF_QUEUES = [trackedJobs, bullMqQueue, directJobs, fairKeys, flows, bullMqFlows, ...QUEUE_STATES].map(
+  resting,
+)
+const OF_FIRST_QUEUES = [jobs, jobControl].map(resting)
+
 /** In the order in which they are written. Whatever a release learns to store gets a subject here. */
 const LIVE = [
   topics,
@@ -19,33 +23,19 @@ const LIVE = [
   groupsAndRecords,
   transactionalIds,
   tiers,
-  jobs,
-  jobControl,
+  ...OF_FIRST_QUEUES,
   schemas,
-  trackedJobs,
-  bullMqQueue,
-  ...OF_DIRECT_QUEUES,
-  ...QUEUE_STATES,
+  ...OF_QUEUES,
   shareGroups,
 ]
+
 const BACKUPS = [
-  folderBackup([
-    groupsAndRecords,
-    tiers,
-    jobs,
-    jobControl,
-    schemas,
-    trackedJobs,
-    bullMqQueue,
-    ...OF_DIRECT_QUEUES,
-    ...QUEUE_STATES,
-    shareGroups,
-  ]),
+  folderBackup([groupsAndRecords, tiers, ...OF_FIRST_QUEUES, schemas, ...OF_QUEUES, shareGroups]),
   bucketBackup,
 ]
 
 export function subjectsAt(level: number, { withBackups }: { withBackups: boolean }): Subject[] {
-  return [...LIVE, ...(withBackups ? BACKUPS : [])].filter(({ since }) => since <= level)
+  return [...LIVE, ...(withBackups ? BACKUPS : [])].filter(one => isStoredAt(level, one))
 }
 
 export async function contentsOf(

@@ -4,6 +4,7 @@ import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
 import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until, within } from '../../harness/until.ts'
 import { configsOf, connectTo, HOUR_MS, take } from './jobs.ts'
+import { deadJobs, withoutActive } from './migrated.ts'
 import type { Scene, Subject } from './scene.ts'
 
 export const STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
@@ -33,7 +34,7 @@ export async function afterStall(scene: Scene, queue: string, { read }: Subject)
   })
   const { events, ...rest } = (await read(scene)) as { events: { event: string }[] }
   const stall = events.findIndex(({ event }) => event === 'stalled')
-  return { ...rest, events: events.slice(0, stall) }
+  return { ...rest, events: stall < 0 ? events : events.slice(0, stall) }
 }
 
 /** Tracked jobs in every state, with their results, progress, logs and events; reserved ids; and a cron job. */
@@ -109,6 +110,11 @@ export const trackedJobs: Subject = {
       configs: await configsOf(scene, 'videos'),
     }
   },
+  comparable: read => ({
+    ...read,
+    statuses: withoutActive(read.statuses, ({ id }) => id === 'active', ['state', 'dueAt', 'stalls']),
+    dead: deadJobs(read.dead),
+  }),
   readRestored: scene => afterStall(scene, 'videos', trackedJobs),
   async use(scene) {
     await using connection = connectTo(scene)

@@ -1,6 +1,6 @@
 import type { ChildrenPage } from '../../../src/shared/protocol/rest/flow-schemas.ts'
-import { anyStateOf, WAITING_CHILDREN } from '../../../src/shared/protocol/rest/tracked-limits.ts'
-import type { ReadAnswer } from '../../../src/shared/protocol/rest/tracked-read-schemas.ts'
+import type { ReadAnswer } from '../../../src/shared/protocol/rest/job-read-schemas.ts'
+import { anyStateOf, WAITING_CHILDREN } from '../../../src/shared/protocol/rest/status-limits.ts'
 import type { FlowJob } from '../invariants/flows.ts'
 import type { QueueCalls } from '../queues/queue-calls.ts'
 

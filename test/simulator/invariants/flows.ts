@@ -1,4 +1,4 @@
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
 import type { Child } from '../../../src/shared/protocol/rest/flow-schemas.ts'
 import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'

@@ -18,14 +18,14 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     TEST,
     mutation(
       'a late request is carried out after a later one',
-      'delivery/flows/inbox.ts',
+      'jobs/flows/inbox.ts',
       "if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))",
       'if (false)',
     ),
   ),
   mutation(
     'the response to an earlier add confirms a link',
-    'delivery/flows/outbox.ts',
+    'jobs/flows/outbox.ts',
     'else if (isLatest(sent)) this.#due.delete(sent.high)',
     'else this.#due.delete(sent.high)',
   ),
@@ -33,51 +33,51 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     TEST,
     mutation(
       'a report is taken for a link that is not confirmed',
-      'delivery/flows/take-report.ts',
+      'jobs/flows/take-report.ts',
       "if (!isConfirmed(link, transaction)) return 'later'",
       "if (false) return 'later'",
     ),
   ),
   mutation(
     'the short way drops a report that its parent has not taken',
-    'delivery/flows/short-way.ts',
+    'jobs/flows/short-way.ts',
     "return result === 'done'",
     'return true',
   ),
   mutation(
     'the short way counts a link as delivered without its child',
-    'delivery/flows/short-way.ts',
+    'jobs/flows/short-way.ts',
     "if (link?.jobs?.length !== 1 || store.rules.isOrdered || (link.jobs[0]!.reserves ?? 'no') !== 'no')\n    return false",
     'if (link?.jobs?.length !== 1) return true',
   ),
   mutation(
     'a repeated add brings back a child that has reported',
-    'delivery/flows/child-side.ts',
+    'jobs/flows/child-side.ts',
     "const reported = transaction.row<StoredReport>('report', reportName({ parent, id }))",
     'const reported = undefined as StoredReport | undefined',
   ),
   mutation(
     'a new leader does not send the open links again',
-    'delivery/flows/flows.ts',
+    'jobs/flows/flows.ts',
     "this.#send([...outgoingOf('reports', reports, names), ...this.#liveLinks(names)])",
     "this.#send(outgoingOf('reports', reports, names))",
   ),
   mutation(
     'a response deletes a later report of its child',
-    'delivery/flows/outbox.ts',
+    'jobs/flows/outbox.ts',
     'if (row?.offset !== sent.offset) return',
     'if (row === undefined) return',
   ),
   mutation(
     'a parent runs while one child is open',
-    'queues/tracked/parent-steps.ts',
+    'jobs/rules/parent-steps.ts',
     'return open === 0 && isRetrying === undefined',
     'return open <= 1 && isRetrying === undefined',
   ),
   mixed(
     mutation(
       'a redrive runs cancelled flows',
-      'delivery/bulk/rules.ts',
+      'jobs/bulk/rules.ts',
       "action === 'retry' && isCancelled(status)",
       'false',
     ),
@@ -85,7 +85,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mixed(
     mutation(
       'the runId of a child comes from the clock',
-      'delivery/job-store/changes/child-run-id.ts',
+      'jobs/store/changes/child-run-id.ts',
       'starts: 0, runId, ',
       'starts: 0, ',
     ),
@@ -93,7 +93,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mixed(
     mutation(
       'children get the spare rows anew in each write',
-      'delivery/leader/schedules.ts',
+      'jobs/leader/schedules.ts',
       'capacity: () => this.#balanceOf(schedule)',
       'capacity: () => this.capacityOf(schedule)',
     ),
@@ -102,7 +102,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     TEST,
     mutation(
       'the add behind a cancel passes for a retry',
-      'delivery/flows/child-side.ts',
+      'jobs/flows/child-side.ts',
       "type === 'cancel' && round > known.parent.round",
       'false',
     ),
@@ -110,7 +110,7 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   {
     ...mutation(
       'a send overtakes the records of its key',
-      'delivery/subscription/topic-barriers.ts',
+      'jobs/subscription/topic-barriers.ts',
       'this.#isOrdered ? this.#raise(this.#store.target!) : null',
       'null',
     ),

@@ -1,6 +1,6 @@
 import { foundByTest, type Mutation } from './mutation.ts'
 
-function mutation(id: string, find: string, replace: string, file = 'queues/keys/lane.ts'): Mutation {
+function mutation(id: string, find: string, replace: string, file = 'jobs/rules/keys/lane.ts'): Mutation {
   const edits = [{ file: `src/storage-node/${file}`, find, replace }]
   return { id: `keys: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'keys' }
 }
@@ -15,13 +15,13 @@ export const KEYS_BUGS: readonly Mutation[] = [
     'if (lane.heldUntil > now && lane.heldUntil !== PAUSED)',
   ),
   foundByTest(
-    'test/unit/storage-node/queues/keys.test.ts',
+    'test/unit/storage-node/jobs/rules/keys.test.ts',
     mutation('the oldest job begins, whatever its key', 'if (isFair) {', 'if (false) {'),
   ),
   mutation(
     'no room is held for the children of another queue',
     'expected.hold(ticket, children)',
     '',
-    'delivery/job-store/keys/key-cap.ts',
+    'jobs/store/keys/key-cap.ts',
   ),
 ]

@@ -5,43 +5,43 @@ function mutation(id: string, file: string, find: string, replace: string): Muta
   return { id: `queues: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'queues' }
 }
 
-const TAKE_OVER = 'test/queues/take-over.cluster.test.ts'
+const TAKE_OVER = 'test/queues/migration.cluster.test.ts'
 
 /** Bugs of queues, at least one for each group of their invariants. */
 export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the result of a late worker overwrites that of its successor',
-    'queues/tracked/status.ts',
+    'jobs/rules/status.ts',
     "return isAttempt(name, status.claim) && !isFinished(status) ? 'end' : 'lockLost'",
     "return status.claim !== undefined && !isFinished(status) ? 'end' : 'lockLost'",
   ),
   mutation(
     'a worker hears of a lock before it is committed',
-    'delivery/direct/direct-queue.ts',
+    'jobs/workers/dispatch.ts',
     '(taken.jobs.length > 0 || clusterView.lacksController)',
     'clusterView.lacksController',
   ),
   mutation(
     'a lock ends after half of its time',
-    'queues/tracked/direct-steps.ts',
+    'jobs/rules/lock-steps.ts',
     'until: now + ms,',
     'until: now + ms / 2,',
   ),
   mutation(
     'a backoff ends after half of its time',
-    'queues/tracked/attempt-steps.ts',
+    'jobs/rules/attempt-steps.ts',
     'now + (given.delayMs ?? usualMs)',
     'now + (given.delayMs ?? usualMs) / 2',
   ),
   mutation(
     'a job gets one attempt too many',
-    'queues/tracked/attempt-steps.ts',
+    'jobs/rules/attempt-steps.ts',
     'attempts >= (before.attemptsMax ?? rules.deliveriesMax)',
     'attempts > (before.attemptsMax ?? rules.deliveriesMax)',
   ),
   mutation(
     'one job too many runs',
-    'queues/tracked/direct-limits.ts',
+    'jobs/rules/limits.ts',
     'Math.max(0, slotsOf(rules) - running)',
     'Math.max(0, slotsOf(rules) + 1 - running)',
   ),
@@ -49,65 +49,56 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     TAKE_OVER,
     mutation(
       'the take-over from a share group passes over the records that the group has not finished',
-      'delivery/migration/share-side.ts',
+      'jobs/migration/share-side.ts',
       'listedEnd: offsets[request.max] ?? Math.max(next, from),\n    records',
       'listedEnd: Math.max(next, from),\n    records',
     ),
   ),
-  foundByTest(
-    TAKE_OVER,
-    mutation(
-      'the take-over from a share group forgets a record whose job is gone',
-      'delivery/direct/assigner.ts',
-      'noteSpent(transaction, status)',
-      'void status',
-    ),
-  ),
   mutation(
     'a dead letter that was refused is given up',
-    'delivery/direct/direct-letters.ts',
+    'jobs/outbox/dead-letters.ts',
     'if (this.error !== null) return RETRY_MS',
     'this.error = null',
   ),
   mutation(
     'a retry gets another run id',
-    'delivery/job-store/job-record.ts',
+    'jobs/store/job-record.ts',
     'value: runIdOfJob(status)',
     'value: runIdOfJob(status).repeat(status.attempts + 1)',
   ),
   mutation(
     'a new leader counts the events from the beginning',
-    'delivery/job-store/counters.ts',
+    'jobs/store/counters.ts',
     'return { ...stored, eras:',
     'return { ...stored, lastEvents: 0, eras:',
   ),
   mutation(
     'a worker that knows no undecided receipts takes them for confirmed',
     'rest-api/queues/acknowledge.ts',
-    'if (isPartial) return { lost, undecided',
-    'return { lost, undecided',
+    'throw notConfirmed(group)\n}',
+    'return { lost: [], undecided: receipts }\n}',
   ),
   mutation(
     'a suspect shares its last attempt with others',
-    'queues/suspects.ts',
+    'attempts/suspects.ts',
     'failed >= rules.deliveriesMax - 1) return 1',
     'failed >= rules.deliveriesMax - 1) return 8',
   ),
   mutation(
     'a run begins while the last one is unfinished',
-    'delivery/schedule/repeat-rules.ts',
+    'jobs/repeating/repeat-rules.ts',
     "state.overlap === 'allow' ||",
     'true ||',
   ),
   mutation(
     'the window of a unique job ends after half of its time',
-    'delivery/job-store/changes/reservations.ts',
+    'jobs/store/changes/reservations.ts',
     'transaction.now + reservesMs :',
     'transaction.now + reservesMs / 2 :',
   ),
   mutation(
     'a delivery does not count towards the rate',
-    'queues/rate-limit.ts',
+    'attempts/rate-limit.ts',
     '1_000 * now) + intervalUs)',
     '1_000 * now) + intervalUs / 4)',
   ),

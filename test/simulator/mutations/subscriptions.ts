@@ -1,7 +1,7 @@
 import type { Mutation } from './mutation.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
-  const edits = [{ file: `src/storage-node/delivery/subscription/${file}`, find, replace }]
+  const edits = [{ file: `src/storage-node/jobs/subscription/${file}`, find, replace }]
   return { id: `subscriptions: ${id}`, bugClass: 'JOBS', edits, brokers: 4, scenario: 'subscriptions' }
 }
 

@@ -172,7 +172,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
   mutation(
     'a share group takes a record that is loading for deleted',
     'TIER',
-    'src/storage-node/delivery/shares/record-reader.ts',
+    'src/storage-node/delivery/record-reader.ts',
     "if (found?.kind === 'later') return found",
     "if (found?.kind === 'later') return { first: offset, end: offset + 1, batch: null, isDeleted: true }",
   ),

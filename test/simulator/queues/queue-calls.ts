@@ -1,5 +1,5 @@
+import type { Change, ChangeResult } from '../../../src/shared/protocol/rest/job-change-schemas.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
-import type { Change, ChangeResult } from '../../../src/shared/protocol/rest/tracked-schemas.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import type { BrokerRun } from '../brokers/run.ts'

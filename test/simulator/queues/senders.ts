@@ -1,7 +1,7 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import { produce } from '../../../src/shared/protocol/kafka/apis/produce.ts'
 import { batchWith, type KeyAndValue } from '../../../src/shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import type { KafkaClient, Place } from '../clients/kafka-client.ts'

@@ -1,4 +1,4 @@
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
 import { PREFER_PARTIAL } from '../../../src/shared/protocol/rest/job-limits.ts'
 import type {
   AcknowledgeAnswer,

@@ -1,5 +1,5 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Client } from '../queues/queue-calls.ts'

@@ -3,8 +3,8 @@
 import type { IQueueBackend } from 'bullmq'
 import type { ChildState } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { Child } from '../../../shared/protocol/rest/flow-schemas.ts'
+import { STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { parsed } from '../../queue-library/job-value.ts'
 import { jobJsonOf } from '../job-json.ts'
 import type { Link } from '../link.ts'
@@ -28,7 +28,7 @@ async function childrenOf(
 ): Promise<Page> {
   const children: Child[] = []
   for (let after: number | undefined; ;) {
-    const limit = Math.max(1, Math.min(TRACKED_LIMITS.page, count - children.length))
+    const limit = Math.max(1, Math.min(STATUS_LIMITS.page, count - children.length))
     const page = await link.children({
       id: `${id}`,
       state,

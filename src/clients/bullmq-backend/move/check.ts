@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type JobScheduler, schedulerJobId } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
-import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Link } from '../link.ts'
 import { schedulerCall } from '../refusals.ts'
 import type { NotMovable } from '../types.ts'

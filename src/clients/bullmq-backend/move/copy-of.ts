@@ -1,7 +1,7 @@
 // A job of Redis as the change that adds it to DMQ, with its past.
 
-import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change, ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import { NEXT_RUN, STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import type { QueueError } from '../../queue-library/errors.ts'
 import { keyOf, successorNote } from '../adding.ts'
 import { addOf, delayMsOf, failureFields, priorityOf, within } from '../job-json.ts'
@@ -80,9 +80,9 @@ function pastOf({ state, json }: StoredJob): NonNullable<ChangeOf<'add'>['past']
     attempts,
     starts,
     ...(progress && {
-      progress: within('progress', JSON.stringify(progress), TRACKED_LIMITS.progressLength),
+      progress: within('progress', JSON.stringify(progress), STATUS_LIMITS.progressLength),
     }),
-    ...(failure !== undefined && { failure: failure.slice(0, TRACKED_LIMITS.reasonLength) }),
+    ...(failure !== undefined && { failure: failure.slice(0, STATUS_LIMITS.reasonLength) }),
   }
 }
 

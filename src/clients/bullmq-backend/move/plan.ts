@@ -6,8 +6,8 @@ import {
   schedulerJobId,
   schedulerNoteName,
 } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import type { Change, ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
-import type { Change, ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { keyOf } from '../adding.ts'
 import { within } from '../job-json.ts'
 import type { Link } from '../link.ts'

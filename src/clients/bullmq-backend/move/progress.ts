@@ -2,7 +2,7 @@
 // calls at once the later one goes on, and the earlier one can neither add a job nor take one back.
 
 import { randomUUID } from 'node:crypto'
-import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { QueueError } from '../../queue-library/errors.ts'
 import type { Conditions, Link } from '../link.ts'
 import type { Moved } from '../types.ts'

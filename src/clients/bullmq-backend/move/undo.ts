@@ -3,8 +3,8 @@
 
 import { deduplicationIdIn, successorNoteName } from '../../../shared/protocol/rest/bullmq-deduplication.ts'
 import { schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import { NEXT_RUN, STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
-import { NEXT_RUN, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { keyOf } from '../adding.ts'
 import type { Link } from '../link.ts'
 import { MOVED } from './copy-of.ts'
@@ -24,7 +24,7 @@ export async function removeCopies(link: Link, progress: Progress): Promise<void
 async function removeCopiesIn(link: Link, progress: Progress, state: JobStatus['state']): Promise<number> {
   let found = 0
   for (let from = 0; ;) {
-    const page = (await link.read({ page: { state, from, limit: TRACKED_LIMITS.page } })).jobs
+    const page = (await link.read({ page: { state, from, limit: STATUS_LIMITS.page } })).jobs
     if (page.length === 0) return found
     // One that has run was let go by somebody who has resumed the queue. It stays, so that it is not copied again.
     const copies = page.filter(

@@ -1,8 +1,8 @@
 // Stores the copies in the paused target, in the order of their jobs. A second call finds those of the first, and adds the rest.
 
 import { schedulerJobId, schedulerNoteName } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
-import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { Change } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import { STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import { isTooLarge } from '../refusals.ts'
 import { batchesOf, type Copy, type Move, noteOf, type Plan, plansOf, schedulersOf } from './plan.ts'
 import type { Progress } from './progress.ts'
@@ -60,7 +60,7 @@ async function writeCopies(queue: string, progress: Progress, copies: readonly C
     (await writeCopies(queue, progress, copies.slice(0, half))) &&
     writeCopies(queue, progress, copies.slice(half))
   const changes = copies.flatMap(changesOf)
-  if (half > 0 && (changes.length > TRACKED_LIMITS.changes || lengthOf(changes) > WRITE_LENGTH))
+  if (half > 0 && (changes.length > STATUS_LIMITS.changes || lengthOf(changes) > WRITE_LENGTH))
     return inHalves()
 
   const ifJobs = copies.map(({ add }) => ({ id: add.id!, state: null }))
@@ -94,7 +94,7 @@ function lastLines(lines: readonly string[]): string[] {
   let length = 0
   const lastLeftOut = lines.findLastIndex(line => {
     length += Buffer.byteLength(line)
-    return length > TRACKED_LIMITS.logLength
+    return length > STATUS_LIMITS.logLength
   })
   return lines.slice(lastLeftOut + 1)
 }

@@ -18,7 +18,7 @@ export function optionsIn(env: Environment): BackendOptions {
       ...loginIn(env),
       ...(env.DMQ_ALLOW_CLEARTEXT_LOGIN === 'true' && { allowCleartextLogin: true }),
       ...(caFile !== null && { tls }),
-      newQueues: { direct: 'ifNew', ...newQueuesIn(env) },
+      newQueues: newQueuesIn(env),
     }
   } catch (error) {
     throw invalid(`dmq-bullmq/register: ${textOf(error)}`)

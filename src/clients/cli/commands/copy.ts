@@ -14,6 +14,7 @@ export type CopyFlags = CredentialFlags & {
   readonly usersFrom?: string
   readonly topic: readonly string[]
   readonly group: readonly string[]
+  readonly shareGroup: readonly string[]
   readonly rename: readonly Pair[]
   readonly config: readonly Pair[]
   readonly replicationFactor?: number
@@ -97,6 +98,13 @@ export function copy(program: Command): void {
       several('--group <name>', 'only this group, or prefix; may be given several times', text => [
         text,
       ]).default([], 'all'),
+    )
+    .addOption(
+      several(
+        '--share-group <name>',
+        'a queue of a backup of 0.8 or older that share consumers read, and that stays a share group; may be given several times',
+        text => [text],
+      ),
     )
     .addOption(new Option('--without-groups', 'copy no group').conflicts('group'))
     .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [pairIn(text)]))

@@ -3,16 +3,10 @@ import { type Command, Option } from 'commander'
 import { FatalError } from '../../../shared/base/errors.ts'
 import { isJson } from '../../../shared/base/json-text.ts'
 import { printable } from '../../../shared/base/printable.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { atPresentVersion } from '../../../shared/protocol/rest/client/move-job.ts'
-import {
-  isOfQueue,
-  outcomeOfRun,
-  outcomesQueryOf,
-  unknownRepeat,
-} from '../../../shared/protocol/rest/client/repeat-calls.ts'
+import { outcomesQueryOf, unknownRepeat } from '../../../shared/protocol/rest/client/repeat-calls.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { OUTCOMES_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -68,11 +62,10 @@ function setCommand(group: Command): void {
         if (flags.value !== undefined && !isJson(flags.value))
           session.note('DOUBTFUL_LINE', 'the value is not valid JSON, and workers of dmq-queue reject it')
         const client = await storageClient(session)
-        const defined = await inSchedule(session, queue, async topic => {
+        const defined = await inSchedule(queue, async topic => {
           const body = {
             name: name!,
-            ...definitionOf(flags, await repeatBefore(session, { queue, topic, name: name! })),
-            queue: topic === scheduleNameOf(queue) ? undefined : queue,
+            ...definitionOf(flags, await repeatBefore(session, { topic, name: name! })),
           }
           return atPresentVersion(version =>
             client.call(routes.defineRepeat, { params: { topic }, body: { ...body, version } }),
@@ -89,11 +82,11 @@ function setCommand(group: Command): void {
 /** Undefined: there is none. */
 async function repeatBefore(
   session: Session,
-  { queue, topic, name }: Record<'queue' | 'topic' | 'name', string>,
+  { topic, name }: Record<'topic' | 'name', string>,
 ): Promise<RepeatView | undefined> {
   const client = await storageClient({ ...session, client: session.verbatim })
   const listed = await client.call(routes.listRepeats, { params: { topic }, query: { name } })
-  return listed.repeats.find(one => isOfQueue(queue, one))
+  return listed.repeats[0]
 }
 
 function definitionOf(flags: RepeatFlags, before: RepeatView | undefined) {
@@ -126,10 +119,10 @@ function listCommand(group: Command): void {
       const all: RepeatView[] = []
       let after: number | undefined
       do {
-        const page = await inSchedule(session, queue, topic =>
+        const page = await inSchedule(queue, topic =>
           client.call(routes.listRepeats, { params: { topic }, query: { after } }),
         )
-        all.push(...page.repeats.filter(one => isOfQueue(queue, one)))
+        all.push(...page.repeats)
         after = page.next ?? undefined
       } while (after !== undefined)
       all.sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -146,7 +139,7 @@ function runCommand(group: Command): void {
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
         const client = await storageClient(session)
         const body = { name: name!, requestId: randomUUID() }
-        await changeRepeat(session, client, { queue, name: name! }, (topic, which) =>
+        await changeRepeat(client, { queue, name: name! }, (topic, which) =>
           client.call(routes.runRepeat, { params: { topic }, body: { ...body, ...which } }),
         )
         session.print({ due: name }, () => `a run of ${printable(name!)} is due now`)
@@ -166,7 +159,6 @@ function deleteCommand(group: Command): void {
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
         const client = await storageClient(session)
         const wasRepeating = await changeRepeat(
-          session,
           client,
           { queue, name: name! },
           async (topic, which, isBullmq) => {
@@ -197,7 +189,7 @@ function pauseCommands(group: Command): void {
       .action(
         onQueue(async (session, queue, _flags, { args: [, name] }) => {
           const client = await storageClient(session)
-          const answer = await changeRepeat(session, client, { queue, name: name! }, (topic, which) =>
+          const answer = await changeRepeat(client, { queue, name: name! }, (topic, which) =>
             client.call(route, { params: { topic }, body: which }),
           )
           session.print(answer, () => `the repeating job ${printable(name!)} is ${verb}d`)
@@ -205,25 +197,19 @@ function pauseCommands(group: Command): void {
       )
 }
 
-/** Leaves alone a repeating job of another queue on the topic. */
 function changeRepeat<T>(
-  session: Session,
   client: RestClient,
   { queue, name }: { readonly queue: string; readonly name: string },
-  change: (
-    schedule: string,
-    which: { name: string; queue: string; version: number },
-    isBullmq: boolean,
-  ) => Promise<T>,
+  change: (schedule: string, which: { name: string; version: number }, isBullmq: boolean) => Promise<T>,
 ): Promise<T> {
-  return inSchedule(session, queue, async topic => {
+  return inSchedule(queue, async topic => {
     const listed = await client
       .call(routes.listRepeats, { params: { topic }, query: { name } })
       .catch(asFailure)
     // The change then names the permission that it needs.
     if (listed instanceof RequestFailed && listed.code !== 'TOPIC_AUTHORIZATION_FAILED') throw listed
     const isBullmq = !(listed instanceof RequestFailed) && listed.repeats[0]?.isBullmq === true
-    return atPresentVersion(version => change(topic, { name, queue, version }, isBullmq))
+    return atPresentVersion(version => change(topic, { name, version }, isBullmq))
   })
 }
 
@@ -242,8 +228,7 @@ async function withOutcomes(
       .call(routes.showOutcomesAtStorage, { params: { groupId }, query })
       .catch(asFailure)
     if (answer instanceof RequestFailed) break
-    for (const [j, one] of some.entries())
-      one.lastOutcome = outcomeOfRun(one.lastRun!, answer.jobs[j]!, answer)
+    for (const [j, one] of some.entries()) one.lastOutcome = answer.jobs[j]!.outcome
   }
   return shown
 }

@@ -1,10 +1,14 @@
+import { setTimeout } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { commandLine } from '../../../shared/base/command-line.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { printable } from '../../../shared/base/printable.ts'
 import { SERVED_FROM } from '../../../shared/metadata/features.ts'
-import type { FeaturesSchema } from '../../../shared/protocol/rest/feature-schemas.ts'
+import type { FeaturesSchema, OldQueue } from '../../../shared/protocol/rest/feature-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
+import type { Session } from '../session.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -28,23 +32,78 @@ export function features(program: Command): void {
     .argument('[feature]', 'which', featureName, 'metadata.version')
     .option('--to <level>', 'the new level, if not the highest that the controller supports', wholeNumber)
     .option('--dry-run', 'ask every node whether it supports it, change nothing')
+    .option('--yes', 'also if that changes where the jobs of queues are stored')
+    .option(
+      '--share-group <name...>',
+      "queues of an older release that are to stay share groups, for Kafka's share consumers",
+    )
     .description('raise a level, when every node runs the new release; it never goes down again')
     .addHelpText('after', '\nExamples:\n  dmq features upgrade --dry-run\n  dmq features upgrade')
-    .action(async (feature: string, options: { to?: number; dryRun?: boolean }, command: Command) => {
-      await inSession(command, async ({ client, print }) => {
-        const before = await client.call(routes.describeFeatures)
-        const known = before.features.find(each => each.feature === feature)
-        const level = options.to ?? known?.supported.max ?? 1
+    .action((feature: string, options: UpgradeOptions, command: Command) =>
+      inSession(command, session => upgrade(session, feature, options)),
+    )
+}
 
-        const validateOnly = options.dryRun === true
-        const body = { features: { [feature]: level }, validateOnly }
-        const answer = await client.call(routes.updateFeatures, { body })
-        const asked = (known?.finalized ?? 0) < SERVED_FROM ? 'every node that responds' : 'every node'
-        print(answer.features, () =>
-          validateOnly ? `${asked} supports ${feature} ${level}: nothing was changed` : featuresText(answer),
-        )
-      })
-    })
+type UpgradeOptions = {
+  readonly to?: number
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  readonly shareGroup?: string[]
+}
+
+const MIGRATION = { lookMs: 200, patienceMs: 60_000 }
+
+async function upgrade(
+  { client, print, note }: Session,
+  feature: string,
+  { to, dryRun, yes, shareGroup }: UpgradeOptions,
+): Promise<void> {
+  const before = await client.call(routes.describeFeatures)
+  const known = before.features.find(each => each.feature === feature)
+  const level = to ?? known?.supported.max ?? 1
+  const asked = { features: { [feature]: level }, ...(shareGroup && { shareGroups: shareGroup }) }
+  const preview = await client.call(routes.updateFeatures, { body: { ...asked, validateOnly: true } })
+  if (preview.oldQueues !== undefined) note('QUEUES_MIGRATE', oldQueuesText(preview.oldQueues))
+  if (dryRun === true) {
+    const nodes = (known?.finalized ?? 0) < SERVED_FROM ? 'every node that responds' : 'every node'
+    return print(preview.features, () => `${nodes} supports ${feature} ${level}: nothing was changed`)
+  }
+
+  let answer: Features = await client.call(routes.updateFeatures, {
+    body: { ...asked, ...(yes && preview.oldQueues && { migratesQueues: true }) },
+  })
+  for (let movedAt = Date.now(); answer.migrating !== undefined;) {
+    const { length } = answer.migrating
+    if (Date.now() - movedAt > MIGRATION.patienceMs)
+      throw new DmqError(
+        'COMMIT_TIMEOUT',
+        `the level is raised, but these are no queues yet: ${answer.migrating.map(printable).join(', ')}. The controller goes on by itself when their topics are promoted and have leaders`,
+      )
+    await setTimeout(MIGRATION.lookMs)
+    answer = await client.call(routes.describeFeatures, { query: { minVersion: answer.version } })
+    if (answer.migrating?.length !== length) movedAt = Date.now()
+  }
+  print(answer.features, () => featuresText(answer))
+}
+
+function oldQueuesText(all: readonly OldQueue[]): string {
+  const { changed = [], kept = [] } = Object.groupBy(all, one =>
+    one.staysShareGroup === null ? 'changed' : 'kept',
+  )
+  const grants = changed.flatMap(({ missingGrants }) => missingGrants)
+  const rows = changed.map(({ name, topic, readers }) => [name, topic, readers.join(', ') || null])
+  return [
+    changed.length > 0 &&
+      `From this level on, what is sent to these queues no longer enters their topics. Programs whose jobs other consumers read must use publish. To keep one for Kafka's share consumers, give --share-group NAME.\n\n${table(['QUEUE', 'TOPIC', 'OTHER GROUPS ON IT'], rows)}`,
+    ...kept.map(
+      ({ name, staysShareGroup }) =>
+        `${printable(name)} stays a share group: ${staysShareGroup}. To make it a queue later: ${commandLine('queue create', [name])}`,
+    ),
+    grants.length > 0 &&
+      `No permission is added. Those of these users who send or manage jobs need:\n\n${grants.map(one => `  ${one}`).join('\n')}`,
+  ]
+    .filter(Boolean)
+    .join('\n\n')
 }
 
 function featureName(text: string): string {

@@ -7,7 +7,6 @@ import { phasesToChange } from '../../../shared/protocol/rest/bulk-counts.ts'
 import { type Change, flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
 import { STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { changeMatches, DONE } from '../queues/change-matches.ts'
@@ -99,7 +98,7 @@ async function change(
 
 async function changeMany(session: Session, groupId: string, change: Change): Promise<void> {
   const { action, dryRun = false } = change
-  const { changed, spared, cancelled, flows, staysDead } = await changeMatches(session, groupId, change)
+  const { changed, spared, cancelled, flows, idTaken } = await changeMatches(session, groupId, change)
   const lines = [
     `${counted(changed, 'job')} ${dryRun ? 'would be ' : ''}${DONE[action]}`,
     ...(spared === 0
@@ -108,17 +107,16 @@ async function changeMany(session: Session, groupId: string, change: Change): Pr
           `not removed: ${counted(spared, 'next job')} of job schedulers. dmq cron delete removes a scheduler`,
         ]),
     ...flowSentences(flows, printable),
-    ...stayingDeadLines(groupId, { ...staysDead, cancelled }),
+    ...stayingDeadLines(groupId, { idTaken, cancelled }),
     ...(dryRun
       ? ['', action === 'retry' ? 'nothing was changed; without --dry-run they are retried' : UNCHANGED]
       : []),
   ]
-  const dead = staysDead.deleted + staysDead.unusable + staysDead.idTaken
   session.print(
     {
       changed,
       spared,
-      staysDead: dead,
+      staysDead: idTaken,
       ...(cancelled > 0 && { cancelled }),
       ...(flows && { flows }),
       isDone: !dryRun,
@@ -137,23 +135,23 @@ async function changeOne(
     action === 'retry' ? [routes.retryJob, retriedText] : [routes.removeJob, removedText]
   const changed = await client.call(route, { params: { groupId }, body: whichOf(command) })
   const { job, isChanged } = changed
-  const what = isChanged ? textOf(job) : `is ${phaseOf(job)}, so there is nothing to ${action}`
+  const what = isChanged ? textOf(job) : `is ${job.phase}, so there is nothing to ${action}`
   print(changed, () => `job ${printable(typedJob(command))} ${what}`)
 }
 
-function retriedText({ state, status }: FoundJob): string {
-  const { open = 0, ignored = 0, failed = 0 } = status?.children ?? {}
-  if (state === 'blocked' || (state === 'dead' && open + ignored + failed > 0))
+function retriedText({ phase, status }: FoundJob): string {
+  const { open = 0, ignored = 0, failed = 0 } = status.children ?? {}
+  if (phase === 'blocked' || (phase === 'dead' && open + ignored + failed > 0))
     return 'waits for its children, and its failed descendants run again'
-  if (state === 'dead') return 'was dead, and is available again with all its attempts'
-  return state === 'scheduled'
+  if (phase === 'dead') return 'was dead, and is available again with all its attempts'
+  return phase === 'scheduled'
     ? 'was scheduled, and is due now'
     : 'was in a retry delay, and is available now'
 }
 
 function removedText(job: FoundJob): string {
-  if (job.state === 'done') return 'had completed, and is removed with its result'
-  return job.state === 'running'
+  if (job.phase === 'completed') return 'had completed, and is removed with its result'
+  return job.phase === 'running'
     ? 'is removed. It is running: its signal aborts at the next renewal of its lock, and it gets no further attempt'
-    : `was ${phaseOf(job)}, and is removed${job.status?.children ? ' with its descendants' : ''}`
+    : `was ${job.phase}, and is removed${job.status.children ? ' with its descendants' : ''}`
 }

@@ -16,7 +16,7 @@ export const WAIT_MS = 5_000
 type EventsFlags = { readonly after?: string; readonly follow: boolean }
 
 export function logCommand(group: Command): void {
-  queueCommand(group, 'log', 'print the lines that a tracked job has logged', 'reports may')
+  queueCommand(group, 'log', 'print the lines that a job has logged', 'reports may')
     .argument('[id]')
     .addOption(runOption())
     .action(
@@ -31,7 +31,7 @@ export function eventsCommand(group: Command): void {
   queueCommand(
     group,
     'events',
-    'follow what happens to the tracked jobs of a queue',
+    'follow what happens to the jobs of a queue',
     'reports',
     'reports --after 0 --no-follow',
   )
@@ -52,7 +52,7 @@ async function logOf(
   if (jobs[0] == null)
     throw new RequestFailed(
       'UNKNOWN_JOB',
-      `the queue ${groupId} has no tracked job ${JSON.stringify('id' in job ? job.id : job.runId)}: it was sent without tracking, or is no longer kept`,
+      `the queue ${groupId} has no job ${JSON.stringify('id' in job ? job.id : job.runId)}; it may be finished and no longer kept`,
     )
   // An operator gets statuses without what is in them.
   if (log === undefined)

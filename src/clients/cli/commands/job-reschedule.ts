@@ -16,7 +16,7 @@ export function rescheduleCommand(group: Command): void {
         const client = await storageClient(session)
         const deliverAt = at === undefined ? undefined : new Date(at).toISOString()
         const body = { id: command.args[1]!, deliverAt, delayMs: delay }
-        const answer = await inSchedule(session, queue, topic =>
+        const answer = await inSchedule(queue, topic =>
           moveJob(request => client.exchange(request), topic, body),
         )
         session.print(answer, () => `job ${printable(body.id)} is due at ${timeText(answer.dueAt)}`)

@@ -1,10 +1,9 @@
 import { type Command, Option } from 'commander'
 import { printableValue } from '../../../shared/base/printable.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { nameOfStatus } from '../../../shared/protocol/rest/found-job.ts'
 import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { nameOfStatus } from '../../../shared/protocol/rest/tracked-as-found.ts'
 import { typedName } from '../arguments.ts'
 import { flowText, foundText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
@@ -25,7 +24,7 @@ export function jobCommand(
     'emails 0:250',
     ...examples,
   )
-    .argument('[job]', 'its id, or its partition and offset such as 0:250')
+    .argument('[job]', 'its id, or the partition and offset of its event, such as 0:250')
     .addOption(runOption())
     .option('--id', 'it is an id, though it looks like a partition and an offset')
 }
@@ -65,7 +64,7 @@ export function showCommand(group: Command): void {
         whichOf(command),
         command,
       )
-      const parent = found.jobs.find(({ status }) => status?.children)?.status
+      const parent = found.jobs.find(({ status }) => status.children)?.status
       const flow =
         parent &&
         (await session.client.call(routes.showFlow, { params: { groupId }, query: nameOfStatus(parent) }))
@@ -86,13 +85,9 @@ export async function findJobs(
 ): Promise<FoundJobs> {
   const found = await client.call(routes.findJob, { params: { groupId }, query })
   if (found.jobs.length > 0) return found
-  const how =
-    found.searchedBackTo === null
-      ? ''
-      : ` since ${timeText(found.searchedBackTo)}. Older records were not searched`
-  const taken = found.isIdTaken ? '. A unique job has taken that id, and its record is gone' : ''
+  const taken = found.isIdTaken ? '. A unique job has taken that id, and is no longer kept' : ''
   throw new RequestFailed(
-    found.mayHaveMissed ? 'SEARCH_INCOMPLETE' : 'UNKNOWN_JOB',
-    `the queue ${typedName(command)} has no job ${JSON.stringify(typedJob(command))}${how}${taken}`,
+    'UNKNOWN_JOB',
+    `the queue ${typedName(command)} has no job ${JSON.stringify(typedJob(command))}${taken}`,
   )
 }

@@ -1,8 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
-import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
 import type { WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { duration } from '../arguments.ts'
@@ -10,9 +8,6 @@ import { onQueue } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
 import { eventReader, WAIT_MS } from './job-reports.ts'
 import { findJobs, jobCommand, whichOf } from './job-show.ts'
-
-/** A job that is not tracked has no events. */
-const POLL_MS = 500
 
 type WaitFlags = { readonly wait?: number }
 
@@ -39,27 +34,19 @@ async function waitForJob(session: Session, groupId: string, command: Command, e
   let watch: Watch | undefined
   for (let which: WhichJob = whichOf(command); ;) {
     const job = (await findJobs(session, groupId, which, command)).jobs[0]!
-    const { status, partition, offset } = job
-    const phase = phaseOf(job)
+    const { status, phase } = job
     // A scheduled job may be replaced. Any other is the one that is meant, whichever gets its id after it.
-    if (status?.runId !== undefined && phase !== 'scheduled') which = { runId: status.runId }
-    if (status !== undefined && watch === undefined) {
+    if (status.runId !== undefined && phase !== 'scheduled') which = { runId: status.runId }
+    if (watch === undefined) {
       // The job may have ended before its events are followed, so it is looked up once more.
       watch = await watchEvents(session, groupId)
       continue
     }
-    if (phase === 'done')
-      return session.print(
-        job,
-        () => 'the job is done. It is not tracked, so it may have been removed, and has no result',
-      )
-    if (phase === 'completed') return session.print(job, () => resultText(status!))
+    if (phase === 'completed') return session.print(job, () => resultText(status))
     if (phase === 'dead') throw failed(job.reason)
     if (Date.now() >= end)
       throw new RequestFailed('JOB_UNFINISHED', `the job is ${phase}. A longer --wait waits for it`)
-    // A lookup by position needs no search.
-    if (status === undefined && offset !== null) which = { partition: partition!, offset }
-    await (status === undefined ? sleep(Math.min(POLL_MS, end - Date.now())) : watch!(status.id, end))
+    await watch(status.id, end)
   }
 }
 

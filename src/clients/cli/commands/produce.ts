@@ -12,7 +12,7 @@ import { JobAdder } from '../records/added-jobs.ts'
 import { lineGroups, withoutUtf16 } from '../records/input-lines.ts'
 import { type Header, jobLines, jsonLines, type LineForm, plainLines } from '../records/line-records.ts'
 import { LineWriter } from '../records/line-writer.ts'
-import { RecordSender } from '../records/record-sender.ts'
+import { RecordSender, RecordWriter } from '../records/record-sender.ts'
 import {
   isScheduled,
   ScheduledLines,
@@ -103,7 +103,6 @@ export async function writeRecords(
   command: Command,
   topic: string,
   noun: 'record' | 'job',
-  queue?: string,
 ): Promise<void> {
   const options = command.optsWithGlobals<ProduceOptions>()
   const { value, keepBytes = false } = options
@@ -122,14 +121,17 @@ export async function writeRecords(
   const checked = expectsJson && value === undefined && !hasRecords ? jobLines(read) : read
   const encoded = await encodingLines(checked, session.verbatim, topic, options)
   const scheduled = isScheduled(options) ? new ScheduledLines(encoded, options) : null
-  const adder = queue === topic && options.partition === undefined ? new JobAdder(topic, options) : undefined
-  const sender = new RecordSender(session, scheduled === null ? topic : scheduleNameOf(topic), adder)
+  const adder = noun === 'job' ? new JobAdder(topic, options) : undefined
+  const sender = new RecordSender(
+    session,
+    adder ?? new RecordWriter(scheduled === null ? topic : scheduleNameOf(topic)),
+  )
   const writer = new LineWriter(sender, scheduled?.read ?? encoded)
   try {
     // An unknown topic is told at once, and not when the first line comes.
     await sender
       .open()
-      .catch(error => Promise.reject(scheduled === null ? error : withoutSchedule(error, topic)))
+      .catch(error => Promise.reject(scheduled === null || adder ? error : withoutSchedule(error, topic)))
     if (value === undefined) await writeInput(writer, keepBytes ? process.stdin : withoutUtf16(process.stdin))
     else await writer.write([Buffer.from(value)])
   } finally {

@@ -26,7 +26,7 @@ export function keyCommands(group: Command): void {
   queueCommand(
     group,
     'keys',
-    'list the keys of a direct queue, with their jobs by state and their last failures',
+    'list the keys of a queue, with their jobs by state and their last failures',
     'webhooks',
     'webhooks --by failures',
     'webhooks --search bakery',
@@ -65,7 +65,7 @@ export function keyCommands(group: Command): void {
   queueCommand(
     group,
     'set-key',
-    'pause or resume one key of a direct queue, or give it its own weight or limits',
+    'pause or resume one key of a queue, or give it its own weight or limits',
     'webhooks --key acme --pause',
     'webhooks --key acme --weight 3 --rate 50/s',
     'webhooks --key acme --resume --reset',

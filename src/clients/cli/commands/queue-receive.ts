@@ -1,10 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { duration, wholeNumber } from '../arguments.ts'
-import { onQueue, queueCommand, storageClient, withTopic } from '../queues/queue-access.ts'
+import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import { contentText } from '../queues/queue-texts.ts'
 import { table } from '../table.ts'
 
@@ -31,16 +30,14 @@ export function receiveCommand(group: Command): void {
     .addOption(
       new Option('--release <reason>', 'fail this attempt, so that they are retried').conflicts('reject'),
     )
-    .option('--reject <reason>', 'move them to the dead-letter queue')
+    .option('--reject <reason>', 'give them up, so that they are dead')
     .action(
       onQueue<ReceiveFlags>(async (session, groupId, flags) => {
         const client = await storageClient(session, flags.wait)
         const params = { groupId }
         const worker = `dmq-queue-receive-${randomUUID().slice(0, 8)}`
         const asked = { worker, requestId: worker, max: flags.max, waitMs: flags.wait }
-        const { records } = await withTopic(session, groupId, topic =>
-          client.call(routes.receiveJobs, { params, body: { ...asked, topic } }),
-        )
+        const { records } = await client.call(routes.receiveJobs, { params, body: asked })
         // Printed first: a job that nobody has seen must not be accepted.
         session.print(
           records.map(({ receipt: _, lockMs: __, ...job }) => job),
@@ -67,12 +64,10 @@ function outcomeOf(jobs: readonly ReceivedJob[], { accept, release, reject }: Re
 
 function receivedText(jobs: readonly ReceivedJob[]): string {
   if (jobs.length === 0) return 'no job is available'
-  // A job that was sent to a direct queue is no record of a topic.
-  const areRecords = jobs.every(({ partition }) => partition !== NO_PARTITION)
   return table(
-    [...(areRecords ? ['PARTITION', 'OFFSET'] : ['ID']), 'ATTEMPT', 'KEY', 'VALUE'],
+    ['ID', 'ATTEMPT', 'KEY', 'VALUE'],
     jobs.map(job => [
-      ...(areRecords ? [job.partition, job.offset] : [contentText(job.status?.id ?? null)]),
+      job.status.givenId ?? job.status.id,
       job.deliveryCount,
       contentText(job.key),
       contentText(job.value),

@@ -1,22 +1,19 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { filterIn, filterOptions } from '../queues/job-filter.ts'
 import { countByReason, takeDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { reasonsText, redrivenText } from '../queues/queue-texts.ts'
 
-type RedriveFlags = DeadFilter & { readonly append?: boolean; readonly dryRun?: boolean }
+type RedriveFlags = DeadFilter & { readonly dryRun?: boolean }
 
 export function redrive(group: Command): void {
-  const examples = ['emails', "emails --reason 'timed out' --dry-run", 'emails --append']
+  const examples = ['emails', "emails --reason 'timed out' --dry-run"]
   filterOptions(
     queueCommand(group, 'redrive', 'retry the dead jobs, each with all its attempts', ...examples),
     'dead jobs',
   )
-    .option(
-      '--append',
-      'if retention has deleted the original record of a job, send its dead letter as a new job',
-    )
+    .addOption(new Option('--append').hideHelp())
     .option('--dry-run', 'count the jobs by their reasons, and change nothing')
     .action(
       onQueue<RedriveFlags>(async (session, groupId, flags) => {
@@ -26,10 +23,10 @@ export function redrive(group: Command): void {
           return session.print(
             counts,
             () =>
-              `${reasonsText(counts)}\n\nnothing was changed; without --dry-run they are redriven, unless their records are deleted or their ids are taken`,
+              `${reasonsText(counts)}\n\nnothing was changed; without --dry-run they are redriven, unless their ids are taken`,
           )
         }
-        const sums = await takeDead(session, groupId, { filter, append: flags.append })
+        const sums = await takeDead(session, groupId, { filter })
         const { stalled: _, next: __, ...counts } = sums
         session.print(counts, () => redrivenText(groupId, sums))
       }),

@@ -15,7 +15,7 @@ export function replay(group: Command): void {
   queueCommand(
     group,
     'replay',
-    'make new jobs of events that a direct queue has read before, with --yes. No other queue runs them',
+    'make new jobs of events that a queue has read before, with --yes. No other queue runs them',
     'search --from 2h --yes',
     'search --from 2026-12-24T18:00:00Z --to 2026-12-24T19:00:00Z --yes',
     'search --from 0=17 --to 0=18 --yes',

@@ -68,7 +68,7 @@ function create(group: Command): void {
     .option('--no-topic', 'read no topic: it gets only the jobs that are sent to it')
     .option(
       '--from <place>',
-      'the first record of a new queue: earliest (the default) or latest; in a direct queue also a time ago such as 7d, or a time in ISO 8601',
+      'the first event of a new queue: earliest (the default), latest, a time ago such as 7d, or a time in ISO 8601',
     )
     .addOption(
       new Option('--from-group <group>', 'begin at the committed offsets of this consumer group').conflicts(
@@ -76,18 +76,11 @@ function create(group: Command): void {
       ),
     )
   const givenSettings = addSettingFlags(command, 'about')
+  // They are true of every queue, and the cluster says why their opposites are refused.
+  for (const flag of ['--direct', '--no-direct', '--track', '--no-track'])
+    command.addOption(new Option(flag).hideHelp())
   command
-    .option(
-      '--direct',
-      'switch a queue whose jobs are records of its topic. A new queue is direct without this',
-    )
-    .option(
-      '--no-direct',
-      "send the jobs of a new queue through its topic, where Kafka's consumers see them. They have fewer features",
-    )
-    .option('--track', 'give each job a status, with its progress and result')
-    .option('--no-track', 'track only the jobs that ask for it (the default)')
-    .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configEntry, {})
+    .option('-c, --config <key=value>', 'a config of the queue; may be repeated', configEntry, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configEntry, {})
     .option('--yes', 'also if --topic-config deletes records that the topic has')
     .action(
@@ -102,17 +95,12 @@ function create(group: Command): void {
             config: configTexts(topicConfig ?? {}),
           }).catch(unlessUnknownTopic)
         const created = await client.call(routes.createQueue, { body })
-        if (
-          created.isDirect &&
-          (created.isNew || flags.direct) &&
-          created.topic === name &&
-          !created.createdTopics.includes(created.topic)
-        )
+        if (created.isNew && created.topic === name && !created.createdTopics.includes(created.topic))
           note(
-            'QUEUE_IS_DIRECT',
+            'READERS_MISS_JOBS',
             `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. ${commandLine('explain queue', [name])} names them`,
           )
-        print(created, () => createdText(created, flags.track === true || created.isDirect === true))
+        print(created, () => createdText(created))
       }),
     )
 }
@@ -121,19 +109,15 @@ function unlessUnknownTopic(error: unknown): void {
   if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
 }
 
-function createdText(
-  {
-    name,
-    isNew,
-    createdTopics,
-    attempts,
-    retryMs,
-    letterTopic,
-    keptLimits = [],
-    isMarkedBullmq,
-  }: CreatedQueue,
-  isTracked: boolean,
-): string {
+function createdText({
+  name,
+  isNew,
+  createdTopics,
+  attempts,
+  retryMs,
+  keptLimits = [],
+  isMarkedBullmq,
+}: CreatedQueue): string {
   const topics = createdTopics.length === 0 ? '' : `; new topics: ${createdTopics.join(', ')}`
   const kept =
     keptLimits.length === 0
@@ -145,11 +129,7 @@ function createdText(
   const head = `queue ${name} ${isNew ? 'created' : `exists, and has the settings that were given${kept}`}${topics}${mark}`
   if (attempts === undefined || retryMs === undefined) return head
   const time = retryMs === 0 ? '' : ` over about ${durationText(retryMs)}`
-  const end = letterTopic === null ? 'is dropped' : `goes to ${letterTopic}`
-  const own = isTracked
-    ? ". A job's own attempts and backoff come first, and a job of BullMQ always has its own"
-    : ''
-  return `${head}\na failing job gets ${counted(attempts, 'attempt')}${time}, and then ${end}. --attempts and --backoff-max change that${own}`
+  return `${head}\na failing job gets ${counted(attempts, 'attempt')}${time}, and then is dead. --attempts and --backoff-max change that. A job's own attempts and backoff come first, and a job of BullMQ always has its own`
 }
 
 function look(group: Command): void {
@@ -201,7 +181,7 @@ function remove(group: Command): void {
     'emails --yes',
     'orders --keep-topics --yes',
   )
-    .option('--keep-topics', 'delete only the share group and its configs')
+    .option('--keep-topics', 'keep its topic and its dead letters')
     .option('--yes', 'do it')
     .action(
       onQueue<{ readonly keepTopics?: boolean; readonly yes?: boolean }>(

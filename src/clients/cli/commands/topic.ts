@@ -12,6 +12,7 @@ import { refuseShorterRetention } from '../records/shorter-retention.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { damage } from './topic-damage.ts'
+import { delayedRecords } from './topic-delayed.ts'
 import { deleteTopic } from './topic-delete.ts'
 import { deleteRecords } from './topic-delete-records.ts'
 import { promote } from './topic-promote.ts'
@@ -31,6 +32,7 @@ export function topic(program: Command): void {
   raiseReplicas(group)
   deleteTopic(group)
   deleteRecords(group)
+  delayedRecords(group)
   promote(group)
   damage(group)
 }

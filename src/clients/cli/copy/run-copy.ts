@@ -75,6 +75,7 @@ function copyOf(source: Source, target: Target, flags: CopyFlags, tell: (note: s
     renamed: new Map(flags.rename),
     config: Object.fromEntries(flags.config),
     timeoutMs: flags.timeout,
+    shareGroups: flags.shareGroup,
     isFollowing: flags.follow,
     skipsLost: flags.skipLost,
     skipsDamaged: flags.skipDamaged,

@@ -8,7 +8,7 @@ import {
   NOTHING_CHANGED,
   unreadSentence,
 } from '../../../shared/protocol/rest/client/change-all.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { asFailure } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 
@@ -39,10 +39,5 @@ export async function changeMatches(session: Session, groupId: string, change: C
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
   if (sums.unread > 0) note('EVENTS_UNREAD', unreadSentence(sums.unread))
-  if (sums.mayMiscount) note('COUNT_UNCERTAIN', 'a leader has changed meanwhile, so the count may be off')
-  const { stalled } = sums.staysDead
-  if (stalled === null) return sums
-  throw new RequestFailed('OVERLOADED', `${textOf(sums)}, but ${stalled}. Run it again later`, {
-    changed: sums.changed,
-  })
+  return sums
 }

@@ -4,32 +4,29 @@ import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import { phaseOf } from '../../../shared/protocol/rest/older-words.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/job-read-schemas.ts'
 import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../shared/protocol/rest/texts/flow-text.ts'
-import type { JobEvent } from '../../../shared/protocol/rest/tracked-read-schemas.ts'
 import { sheet, table } from '../table.ts'
 import { cell, ID_LENGTH } from './queue-texts.ts'
 
 const VALUE_LENGTH = 2_000
 
-const STATES: Readonly<Partial<Record<FoundJob['state'], string>>> = {
-  waiting: 'retrying after a delay',
+const PHASE_TEXTS: Readonly<Partial<Record<Phase, string>>> = {
+  retrying: 'retrying after a delay',
   blocked: 'blocked by earlier jobs with its key',
-  dying: 'dead, and not in the dead-letter queue yet',
-  done: 'done: it was accepted, removed or purged',
 }
 
-export function foundText({ jobs, searchedBackTo, isIdTaken, takenUntil }: FoundJobs, now: number): string {
-  const isDelivered = jobs.every(({ state }) => state !== 'scheduled')
+export function foundText({ jobs, isIdTaken, takenUntil }: FoundJobs, now: number): string {
+  const isDelivered = jobs.every(({ phase }) => phase !== 'scheduled')
   return [
     ...jobs.map(job => jobText(job, now)),
     isIdTaken &&
       isDelivered &&
       `its id is taken for unique jobs until ${timeText(takenUntil) ?? 'it is finished'}`,
-    searchedBackTo !== null && `records from before ${timeText(searchedBackTo)} were not searched`,
   ]
     .filter(Boolean)
     .join('\n\n')
@@ -40,7 +37,7 @@ function jobText(
     id,
     name,
     sentAt,
-    state,
+    phase,
     partition,
     offset,
     attempts,
@@ -56,42 +53,34 @@ function jobText(
 ): string {
   const rows: [string, string | number | null][] = [
     ['id', id],
-    ['name', name ?? status?.name ?? null],
-    [
-      'state',
-      status?.children?.isWaiting
-        ? 'blocked by its children'
-        : status?.state === 'completed'
-          ? 'completed'
-          : (STATES[state] ?? state),
-    ],
-    ['holds its key', status?.holdsKey ? 'until it is retried or removed' : null],
-    ['parent', status?.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
-    ['priority', status?.priority || null],
+    ['name', name],
+    ['state', status.children?.isWaiting ? 'blocked by its children' : (PHASE_TEXTS[phase] ?? phase)],
+    ['holds its key', status.holdsKey ? 'until it is retried or removed' : null],
+    ['parent', status.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
+    ['priority', status.priority || null],
     ['at', offset === null || partition === NO_PARTITION ? null : `${partition}:${offset}`],
-    ['sent', timeText(sentAt ?? null)],
+    ['sent', timeText(sentAt)],
     ['attempts', attempts],
     ['worker', worker],
     ['running for', runningSince === null ? null : durationText(Math.max(0, now - runningSince))],
     ['due', timeText(dueAt)],
     ['died', timeText(diedAt)],
-    ['completed', status?.state === 'completed' ? timeText(status.finishedAt) : null],
-    ['run id', cell(status?.runId, VALUE_LENGTH)],
-    ...(status?.failures.slice(0, -1) ?? []).map(({ at, reason }): [string, string] => [
-      'failure',
-      `${timeText(at)} ${reason}`,
-    ]),
+    ['completed', status.state === 'completed' ? timeText(status.finishedAt) : null],
+    ['run id', cell(status.runId, VALUE_LENGTH)],
+    ...status.failures
+      .slice(0, -1)
+      .map(({ at, reason }): [string, string] => ['failure', `${timeText(at)} ${reason}`]),
     ['last failure', reason],
     [
       'postponed',
-      status?.postponed
+      status.postponed
         ? `${counted(status.postponed.count, 'time')}: ${cell(status.postponed.reason, VALUE_LENGTH)}`
         : null,
     ],
-    ['progress', cell(status?.progress, VALUE_LENGTH)],
-    ['result', cell(status?.result, VALUE_LENGTH)],
-    ['result not stored', cell(status?.resultError, VALUE_LENGTH)],
-    ['log lines', status?.logLines || null],
+    ['progress', cell(status.progress, VALUE_LENGTH)],
+    ['result', cell(status.result, VALUE_LENGTH)],
+    ['result not stored', cell(status.resultError, VALUE_LENGTH)],
+    ['log lines', status.logLines || null],
     ['key', cell(record?.key, VALUE_LENGTH)],
     ['value', cell(record?.value, VALUE_LENGTH)],
   ]
@@ -125,19 +114,19 @@ const COLUMNS: Readonly<Record<string, (job: FoundJob) => string | number | null
   ID: ({ id, partition, offset }) =>
     cell(id, ID_LENGTH) ?? (offset === null ? null : `${partition}:${offset}`),
   // Only where another job has its id.
-  'RUN ID': ({ status }) => (status?.givenId === undefined ? null : cell(status.runId, 2 * ID_LENGTH)),
+  'RUN ID': ({ status }) => (status.givenId === undefined ? null : cell(status.runId, 2 * ID_LENGTH)),
   NAME: ({ name }) => cell(name, 30),
-  STATE: phaseOf,
-  PRIORITY: ({ status }) => status?.priority || null,
+  STATE: ({ phase }) => phase,
+  PRIORITY: ({ status }) => status.priority || null,
   ATTEMPTS: ({ attempts }) => attempts,
-  SENT: ({ sentAt }) => timeText(sentAt ?? null),
+  SENT: ({ sentAt }) => timeText(sentAt),
   DUE: ({ dueAt }) => timeText(dueAt),
-  FINISHED: ({ status, diedAt }) => timeText(diedAt ?? status?.finishedAt ?? null),
+  FINISHED: ({ status, diedAt }) => timeText(diedAt ?? status.finishedAt ?? null),
   WORKER: ({ worker }) => worker,
-  PROGRESS: ({ status }) => cell(status?.progress, 30),
+  PROGRESS: ({ status }) => cell(status.progress, 30),
   KEY: ({ record }) => cell(record?.key, 30),
   VALUE: ({ record }) => cell(record?.value),
-  RESULT: ({ status }) => cell(status?.result),
+  RESULT: ({ status }) => cell(status.result),
   'LAST FAILURE': ({ reason }) => cell(reason, 200),
 }
 

@@ -1,7 +1,5 @@
 // Calls that take many requests, since one covers only some of a queue's jobs.
 
-import { counted } from '../../../shared/base/counted.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
@@ -40,18 +38,12 @@ export function countByReason(
   )
 }
 
-export async function takeDead(
+export function takeDead(
   { client }: Session,
   groupId: string,
   body: Sendable<BodyOf<typeof routes.redriveQueue>>,
 ): Promise<Redriven> {
-  const sums = await redriveAll(next =>
+  return redriveAll(next =>
     client.call(routes.redriveQueue, { params: { groupId }, body: { ...body, next: next ?? undefined } }),
   )
-  const { stalled, next: _, ...counts } = sums
-  if (stalled === null) return sums
-  const done = body.drop
-    ? `${counted(sums.dropped ?? 0, 'job')} dropped`
-    : `${counted(sums.reopened + sums.appended, 'job')} redriven`
-  throw new RequestFailed('OVERLOADED', `${done}, but ${stalled}. Run it again later`, counts)
 }

@@ -1,10 +1,9 @@
 import type { Command } from 'commander'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { unknownQueue } from '../../../shared/metadata/old-queues.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, withName } from '../arguments.ts'
-import { withoutSchedule } from '../records/scheduled-lines.ts'
 import { StorageNodes } from '../records/storage-nodes.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { queueNamed } from './queue-name.ts'
@@ -12,7 +11,7 @@ import { queueNamed } from './queue-name.ts'
 /** A node waits for coordinators and leaders before it gives up. */
 export const ANSWER_MS = 40_000
 
-/** Adds a command about one queue. A share group that Kafka's clients have made may have any name. */
+/** Adds a command about one queue. */
 export function queueCommand(
   group: Command,
   name: string,
@@ -47,38 +46,11 @@ export async function storageClient(session: Session, waitMs = 0): Promise<RestC
   return session.client.at(await new StorageNodes(session).next(), ANSWER_MS + waitMs)
 }
 
-/**
- * Works with the topic of a queue. Its name is tried first: that is nearly always the topic's, and who may only send has no
- * right to ask the queue.
- */
-export async function withTopic<T>(
-  session: Session,
-  queue: string,
-  work: (topic: string) => Promise<T>,
-): Promise<T> {
-  try {
-    return await work(queue)
-  } catch (error) {
-    // With `written`, a part of the input is gone already.
-    const isUnknown =
-      error instanceof RequestFailed && ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP'].includes(error.code)
-    if (!isUnknown || error.details?.written !== undefined) throw error
-    const storage = await storageClient(session)
-    const { topics } = await storage
-      .call(routes.describeQueueAtStorage, { params: { groupId: queue } })
-      .catch((other: RequestFailed) => Promise.reject(other.code === 'UNKNOWN_GROUP' ? other : error))
-    if (topics.length !== 1 || topics[0] === queue) throw error
-    return work(topics[0]!)
-  }
-}
-
-/** Does the same with its schedule. */
-export function inSchedule<T>(
-  session: Session,
-  queue: string,
-  work: (schedule: string) => Promise<T>,
-): Promise<T> {
-  return withTopic(session, queue, topic =>
-    work(scheduleNameOf(topic)).catch(error => Promise.reject(withoutSchedule(error, topic))),
-  )
+/** Works with the topic that holds the log of a queue. */
+export function inSchedule<T>(queue: string, work: (schedule: string) => Promise<T>): Promise<T> {
+  return work(scheduleNameOf(queue)).catch(error => {
+    if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
+    const { code, message } = unknownQueue(queue)
+    throw new RequestFailed(code, message)
+  })
 }

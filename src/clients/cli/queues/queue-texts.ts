@@ -29,7 +29,7 @@ export function age(ms: number): string | null {
 }
 
 export const STATES_MEAN =
-  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. Only tracked jobs are COMPLETED. UNREAD events are no jobs yet.'
+  'SCHEDULED jobs wait for their time. AVAILABLE jobs are ready to run. RETRYING jobs are in a retry delay, and BLOCKED ones wait for their key, or for their children. UNREAD events are no jobs yet.'
 
 function shownNameOf({ name, displayName = name }: QueueRow): string {
   return displayName
@@ -77,34 +77,17 @@ export function queueText(queue: QueueView): string {
     ...(schedule?.repeating
       ? [['repeating', `${schedule.repeating}, the next at ${timeText(schedule.nextRunAt ?? null)}`] as const]
       : []),
+    ...(schedule?.delayedRecords
+      ? [['delayed records', `${schedule.delayedRecords}, which reach it as events`] as const]
+      : []),
     ...(schedule?.takenIds ? [['taken ids', schedule.takenIds] as const] : []),
-    ...(queue.deleted === 0
-      ? []
-      : [['lost', `${counted(queue.deleted, 'job')} deleted unfinished`] as const]),
+    ...(queue.deleted === 0 ? [] : [['lost', `${counted(queue.deleted, 'event')} deleted unread`] as const]),
     ...settingsOf(queue),
-    ['coordinator', queue.coordinator],
   ])
-  const jobs = table(
-    ['PARTITION', 'START', 'END', 'AVAILABLE', 'RUNNING', 'RETRYING', 'BLOCKED', 'OLDEST'],
-    partitions.map(one => [
-      `${one.topic}-${one.partition}`,
-      one.start,
-      one.end,
-      one.available,
-      one.running,
-      one.waiting,
-      one.blocked,
-      age(one.oldestAvailableMs),
-    ]),
-  )
   const holders = workers.map(({ name, protocol, running }) => [name, protocol, running])
   return [
     head,
-    queue.settings?.topic === false
-      ? 'It has no topic.'
-      : queue.unread !== undefined
-        ? eventsText(partitions)
-        : jobs,
+    queue.settings?.topic === false ? 'It has no topic.' : eventsText(partitions),
     ...(holders.length === 0 ? [] : [table(['WORKER', 'PROTOCOL', 'RUNNING'], holders)]),
   ].join('\n\n')
 }
@@ -151,7 +134,7 @@ function phaseRows(queue: QueueView): [string, string][] {
   return PHASES.map(phase => [phase, `${counts[phase] ?? '?'}${remarks[phase] ?? ''}`])
 }
 
-function settingsOf({ settings, tracked, isBullmq, usualDead }: QueueView): [string, string | number][] {
+function settingsOf({ settings, isBullmq, usualDead }: QueueView): [string, string | number][] {
   if (settings === null) return []
   const {
     attempts,
@@ -172,14 +155,7 @@ function settingsOf({ settings, tracked, isBullmq, usualDead }: QueueView): [str
     ['rate per key', settings.ratePerKey],
     ['max jobs per key', settings.maxJobsPerKey],
     ['fair', settings.fair ? 'by key' : null],
-    ['delivery', settings.direct ? 'direct' : null],
-    ['tracks', settings.track ? 'all jobs' : null],
-    [
-      'history',
-      settings.track || tracked
-        ? `${settings.historyMax} jobs, for ${durationText(settings.historyMs!)}`
-        : null,
-    ],
+    ['history', `${settings.historyMax} jobs, for ${durationText(settings.historyMs!)}`],
     ['dead jobs kept', settings.deadMax],
     ['dead jobs kept for', settings.deadMs === undefined ? null : durationText(settings.deadMs)],
     [
@@ -220,29 +196,18 @@ export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>, stat
 }
 
 export function redrivenText(queue: string, redriven: Redriven): string {
-  const { reopened, appended } = redriven
-  const head = `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`
-  return [head, ...stayingDeadLines(queue, redriven)].join('\n')
+  return [`${counted(redriven.reopened, 'job')} redriven`, ...stayingDeadLines(queue, redriven)].join('\n')
 }
 
 export function stayingDeadLines(
   queue: string,
-  {
-    deleted,
-    unusable,
-    idTaken = 0,
-    cancelled = 0,
-  }: Pick<Redriven, 'deleted' | 'unusable' | 'idTaken' | 'cancelled'>,
+  { idTaken = 0, cancelled = 0 }: Pick<Redriven, 'idTaken' | 'cancelled'>,
 ): string[] {
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
     cancelled > 0 &&
       `${counted(cancelled, 'cancelled job')} left out. To run such a flow after all: ${commandLine('job retry', [queue, 'ID'])}`,
-    deleted > 0 &&
-      `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: ${commandLine('queue redrive', [queue], { '--append': true })}`,
     idTaken > 0 &&
       `${stay(idTaken)}: a job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
-    unusable > 0 &&
-      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes, or they belong to flows that are no longer kept. To drop them: ${commandLine('queue purge', [queue], { '--state': 'dead' })}`,
   ].filter(line => line !== false)
 }

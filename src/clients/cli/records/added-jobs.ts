@@ -1,13 +1,14 @@
-// The lines of `dmq job send`, as a direct queue takes them.
+// The lines of `dmq job send`, as a queue takes them.
 
 import { randomUUID } from 'node:crypto'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { ChangeWriter } from '../../../shared/protocol/rest/client/change-writer.ts'
 import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/client/ticket-writer.ts'
+import { idRuleOf } from '../../../shared/protocol/rest/id-rule.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import { idRuleOf } from '../../../shared/protocol/rest/tracked-id-rule.ts'
-import { NAME_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import type { LineStore } from './record-sender.ts'
 import { isScheduled, type ScheduleFlags } from './scheduled-lines.ts'
 
 type Line = {
@@ -18,8 +19,8 @@ type Line = {
 
 const { id: ID, key: KEY, delay: DELAY, deliverAt: DELIVER_AT } = SCHEDULE_HEADERS
 
-/** Adds the records that were made for the topic of a queue, or for its schedule, as tracked jobs. */
-export class JobAdder {
+/** Adds the records that were made for the topic of a queue, or for its schedule, as jobs. */
+export class JobAdder implements LineStore {
   /** The lines that were not stored, since unfinished jobs have their ids. */
   duplicates = 0
   readonly #writer: ChangeWriter
@@ -31,7 +32,7 @@ export class JobAdder {
   }
 
   async write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> {
-    if (lines.length === 0) return { results: [], failure: null, isDoubtful: false }
+    if (lines.length === 0) return { ...(await this.#writer.write([], failover)), results: [] }
     const changes = lines.map(line => JSON.stringify({ add: this.#jobOf(JSON.parse(line)) }))
     const outcome = await this.#writer.write(changes, failover)
     const results = outcome.results.map(({ error }, i) =>

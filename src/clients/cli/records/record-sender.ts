@@ -1,13 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { exchange } from '../../../shared/protocol/rest/client/call.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
-import type { Failover } from '../../../shared/protocol/rest/client/ticket-writer.ts'
+import { asFailure } from '../../../shared/protocol/rest/client/request-failed.ts'
+import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/client/ticket-writer.ts'
 import { TicketWriter } from '../../../shared/protocol/rest/client/ticket-writer.ts'
 import type { WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { RestAnswer, RestRequest } from '../../../shared/protocol/rest/request.ts'
 import type { Session } from '../session.ts'
-import type { JobAdder } from './added-jobs.ts'
 import { StorageNodes } from './storage-nodes.ts'
 
 /** A node that takes longer counts as gone. */
@@ -16,23 +15,33 @@ const RETRY_MS = 100
 /** A node that hangs takes all the time that there is. Others are tried all the same. */
 const ATTEMPTS_MIN = 3
 
+/** Stores some lines. With none it only makes sure that a node would take them. */
+export type LineStore = { write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> }
+
+export class RecordWriter implements LineStore {
+  readonly #writer: TicketWriter
+
+  constructor(topic: string) {
+    this.#writer = new TicketWriter(topic)
+  }
+
+  write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> {
+    return this.#writer.write(lines.join('\n'), failover)
+  }
+}
+
 /** Sends the records of a command to one storage node, and to the next if that one is lost. */
 export class RecordSender {
   readonly #http: HttpClient
   readonly #nodes: StorageNodes
-  readonly #writer: TicketWriter
+  readonly #store: LineStore
   readonly #timeoutMs: number
   #url: string | null = null
 
-  readonly #adder: JobAdder | undefined
-  #isDirect = false
-
-  /** `adder`: takes the records if they are jobs of a direct queue. */
-  constructor(session: Session, topic: string, adder?: JobAdder) {
-    this.#adder = adder
+  constructor(session: Session, store: LineStore) {
     this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
-    this.#writer = new TicketWriter(topic, adder !== undefined)
+    this.#store = store
     this.#timeoutMs = session.timeoutMs
   }
 
@@ -43,13 +52,7 @@ export class RecordSender {
 
   /** Resolves with the results of the first lines: the node may take fewer than it gets. Throws if no node answers. */
   async send(lines: readonly string[]): Promise<readonly WrittenLine[]> {
-    const { results, failure } = await (this.#isDirect
-      ? this.#adder!.write(lines, this.#failover())
-      : this.#writer.write(lines.join('\n'), this.#failover()))
-    if (failure instanceof RequestFailed && failure.code === 'QUEUE_IS_DIRECT') {
-      this.#isDirect = true
-      return this.send(lines)
-    }
+    const { results, failure } = await this.#store.write(lines, this.#failover())
     if (failure !== null && results.length === 0) throw failure
     return results
   }

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { LineReader } from './line-records.ts'
 

@@ -1,4 +1,4 @@
-// Which keys of a direct queue fail, which have its backlog, and what holds them up.
+// Which keys of a queue fail, which have its backlog, and what holds them up.
 
 import { durationText } from '../../../shared/base/duration.ts'
 import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'

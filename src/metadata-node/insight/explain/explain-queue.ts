@@ -1,12 +1,12 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
-import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
-import { hasSubscription, subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
-import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
-import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
+import { subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
+import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
+import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import {
   isAtLimit,
@@ -14,17 +14,16 @@ import {
   unusualDeadIn,
   whyStopped,
 } from '../../../shared/protocol/rest/queue-counts.ts'
-import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { QueuePartition, QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import { type Advice, advice, dmq } from './advice.ts'
+import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 import { command, contentText, many, shownName } from './queue-words.ts'
 
 /** Jobs or a scheduler that are later than this are a finding. */
 export const LATE_MS = 60_000
 const PARTITIONS_TOLD = 5
-const LINES_TOLD = 3
 
 export type KnownQueue = {
   readonly queue: QueueView
@@ -37,7 +36,6 @@ export type KnownQueue = {
   readonly refused: readonly { readonly id: Content; readonly reason: string }[]
   readonly ofFlows?: readonly Finding[]
   readonly ofKeys?: readonly Finding[]
-  readonly now: number
 }
 
 /** Says why jobs of a queue do not move, or that they do. `whyNoLeader` explains a partition without a leader. */
@@ -54,8 +52,7 @@ export function explainQueue(
     ...limits(queue),
     ...stoppedSubscription(queue),
     ...deletedTopic(known),
-    ...levelNotRaised(known),
-    ...takingOver(known),
+    ...migrating(known),
   ]
   const findings = [
     ...queue.partitions
@@ -67,7 +64,6 @@ export function explainQueue(
     ...holds,
     ...(holds.length === 0 ? lagging(queue) : []),
     ...isolatedJobs(queue),
-    ...blockingKeys(known),
     ...(known.ofKeys ?? []),
     ...(known.ofFlows ?? []),
     ...letters(known),
@@ -80,13 +76,6 @@ export function explainQueue(
     ...lost(known),
     ...retention(known),
     ...transactions(queue),
-    ...(jobs?.unread == null
-      ? []
-      : [
-          finding('TIER_FAILS', `its oldest jobs cannot be read: ${jobs.unread}`, {
-            remedy: advice`${dmq('explain')} says what is wrong with the bucket`,
-          }),
-        ]),
   ]
   const first = findings.length === 0 ? [finding('HEALTHY', healthyText(known))] : findings
   return jobs?.oldest == null ? first : [...first, oldestJob(jobs.oldest, jobs.isSure, queue)]
@@ -101,46 +90,36 @@ function healthyText({ queue, whyUnknown }: KnownQueue): string {
   return `${has}, and ${isIdle ? 'no worker holds a job' : 'nothing holds it up'}`
 }
 
-/** The offset names a job only for those who may not read it, or if it was sent without an id. */
-function jobText({ id, name, topic, partition, offset }: FoundJob): string {
-  const hasRecord = topic !== undefined && partition !== null
-  if (hasRecord && (id === null || id === `${partition}-${offset}`))
-    return `offset ${offset} of ${nameOf({ topic, partition })}`
+function jobText({ id, name }: FoundJob): string {
   if (id === null) return 'one that you may not read'
   return `${name ? `${contentText(name)} with ` : 'the one with '}the id ${contentText(id)}`
 }
 
-function nameOf({ topic, partition }: Pick<FoundJob, 'topic' | 'partition'>): string {
+function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'>): string {
   return `${topic}-${partition}`
 }
 
 function stateText(
-  { state, worker, runningSince, dueAt, attempts, reason, status }: FoundJob,
+  { phase, worker, runningSince, dueAt, attempts, reason, status }: FoundJob,
   queue: QueueView,
 ): string {
   // BullMQ counts the attempts of its jobs itself.
-  const attemptsMax = status?.attemptsMax ?? (queue.isBullmq ? undefined : queue.settings?.attempts)
+  const attemptsMax = status.attemptsMax ?? (queue.isBullmq ? undefined : queue.settings?.attempts)
   const made = attempts ?? 0
   const attempt = (count: number): string =>
     `attempt ${count}${attemptsMax === undefined ? '' : ` of ${attemptsMax}`}`
-  const texts: Partial<Record<FoundJob['state'], string>> = {
+  const texts: Partial<Record<Phase, string>> = {
     running: `${worker} runs it, as ${attempt(made)}${runningSince === null ? '' : `, since ${timeText(runningSince)}`}`,
-    waiting: `${attempt(made + 1)} comes at ${timeText(dueAt)}`,
-    blocked: status?.children?.isWaiting ? 'it waits for its children' : 'it waits for its key',
-    dying: `it is dead after ${many(made, 'attempt')}, and is not in the dead-letter queue yet`,
+    retrying: `${attempt(made + 1)} comes at ${timeText(dueAt)}`,
+    blocked: status.children?.isWaiting ? 'it waits for its children' : 'it waits for its key',
   }
-  const text = texts[state] ?? `it is available for ${attempt(made + 1)}`
+  const text = texts[phase] ?? `it is available for ${attempt(made + 1)}`
   return reason ? `${text}. Its last failure: ${withoutStack(reason)}` : text
 }
 
 function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
   const which = isSure ? 'the oldest unfinished job' : 'of the jobs at the head of the queue, the oldest'
-  const since = job.sentAt ?? -1
-  return finding(
-    'OLDEST_JOB',
-    `${which} is ${jobText(job)}: ${stateText(job, queue)}`,
-    since < 0 ? {} : { since },
-  )
+  return finding('OLDEST_JOB', `${which} is ${jobText(job)}: ${stateText(job, queue)}`, { since: job.sentAt })
 }
 
 export function paused(queue: QueueRow): Finding[] {
@@ -164,7 +143,7 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
     topic !== null && Boolean(image.topic(topic)?.config[COPY_OF])
   if (topics.some(isCopy)) return []
   const waiting = [
-    [scheduleNameOf(name), 'its delayed and tracked jobs'],
+    [scheduleNameOf(name), 'its jobs'],
     [letterTopic, 'its dead letters'],
   ] as const
   return waiting
@@ -228,10 +207,10 @@ export function fullSchedule({ schedule, tracked, ofStatuses }: QueueRow): Findi
   if (schedule?.isFull !== true) return []
   const { topic, count, takenIds = 0, repeating = 0 } = schedule
   const waiting = tracked === undefined ? 0 : tracked.prioritized + tracked.waiting
-  const ofTracked = waiting === 0 ? '' : `${many(waiting, 'tracked job')} that no worker has taken, `
+  const ofTracked = waiting === 0 ? '' : `${many(waiting, 'job')} that no worker has taken, `
   const children = ofStatuses?.flows?.children ?? 0
   const ofFlows = children === 0 ? '' : `${many(children, 'link')} from parents to their children, `
-  const what = `${topic} is full, and refuses new jobs: it has ${ofTracked}${ofFlows}${many(count ?? 0, 'job')}, ${many(takenIds, 'taken id')} and ${many(repeating, 'repeating job')}, and its leader has no room for more`
+  const what = `${topic} is full, and refuses new jobs: it has ${ofTracked}${ofFlows}${many(count ?? 0, 'scheduled job')}, ${many(takenIds, 'taken id')} and ${many(repeating, 'repeating job')}, and its leader has no room for more`
   return [
     finding('SCHEDULE_FULL', what, {
       remedy: `${waiting + children === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
@@ -249,40 +228,11 @@ function droppedHistory(queue: QueueRow): Finding[] {
 }
 
 function limits(queue: QueueView): Finding[] {
-  const { direct, maxRunning, locksMax = Number.POSITIVE_INFINITY } = queue.settings ?? {}
-  if (direct && !maxRunning && queue.available > 0 && queue.running >= locksMax)
-    return [
-      finding(
-        'LIMIT_REACHED',
-        `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`,
-        {
-          remedy: advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`,
-        },
-      ),
-    ]
-  const findings = queue.partitions.flatMap(one => {
-    if (one.available === 0 || one.limitedBy) return []
-    const name = nameOf(one)
-    const reached = (what: string, remedy: Advice): Finding => finding('LIMIT_REACHED', what, { remedy })
-    const finish = advice`let workers finish them, or lower the attempts and the backoff: ${command('job list', queue)} lists them`
-    if (one.running >= (queue.settings?.maxRunning ?? queue.settings?.locksMax ?? Number.POSITIVE_INFINITY))
-      return reached(
-        `${name} hands out no more jobs: ${one.running} are running, which is the limit`,
-        advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`,
-      )
-    if (one.unfinished < one.unfinishedMax) return []
-    if (!one.isLeaderFull && !queue.isCoordinatorFull)
-      return reached(
-        `${name} hands out no new jobs: ${one.unfinished} are unfinished, which is the limit`,
-        finish,
-      )
-    const where = one.isLeaderFull ? 'its leader' : `the coordinator, broker ${queue.coordinator},`
-    return reached(
-      `${name} hands out few new jobs: ${where} has no more memory for the unfinished jobs of this queue`,
-      advice`give that node more --memory, or finish the jobs that wait: ${dmq('queue list')} shows where they are`,
-    )
-  })
-  return findings.slice(0, PARTITIONS_TOLD)
+  const { maxRunning, locksMax = Number.POSITIVE_INFINITY } = queue.settings ?? {}
+  if (maxRunning || queue.available === 0 || queue.running < locksMax) return []
+  const what = `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`
+  const remedy = advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`
+  return [finding('LIMIT_REACHED', what, { remedy })]
 }
 
 function andUnread({ unread = 0 }: QueueRow): string {
@@ -302,30 +252,15 @@ export function stoppedSubscription(queue: QueueRow): Finding[] {
   return [finding('SUBSCRIPTION_STOPPED', what, { remedy: remedies[subscription!.stoppedBy!] })]
 }
 
-function levelNotRaised({ queue, image }: KnownQueue): Finding[] {
-  if (!hasSubscription(image, queue.name) || supports(image.cluster, QUEUES_SUBSCRIBE)) return []
-  const what = `the queue ${shownName(queue)} makes no jobs of its events until metadata.version is ${QUEUES_SUBSCRIBE}`
-  return [
-    finding('SUBSCRIPTION_STOPPED', what, {
-      remedy: 'start all nodes with this release, then run: dmq features upgrade',
-    }),
-  ]
-}
-
-/** Its leader answers, and cannot count its unread events yet. */
-function takingOver({ queue, image }: KnownQueue): Finding[] {
-  const hasCursor =
-    subscribedTopicOf(image, queue.name) !== undefined && supports(image.cluster, QUEUES_SUBSCRIBE)
-  if (!hasCursor || queue.tracked === undefined || queue.subscription !== undefined) return []
-  const what = `the queue ${shownName(queue)} is taking over the jobs that are in its topic, and no count or list has those yet`
-  const remedy =
-    'it goes on by itself when the jobs that run there have ended, and all partitions have leaders'
-  return [finding('SUBSCRIPTION_STOPPED', what, { remedy })]
+function migrating({ queue, image }: KnownQueue): Finding[] {
+  const why =
+    whyNoQueue(image, queue.name)?.message ?? (queue.schedule?.count === null ? queue.schedule.fault : null)
+  return why === null ? [] : [finding('QUEUE_RESTS', why)]
 }
 
 function deletedTopic({ queue, image }: KnownQueue): Finding[] {
   const topic = topicOfQueue(image, queue.name)
-  if (!hasSubscription(image, queue.name) || image.topic(topic) !== undefined) return []
+  if (image.topic(topic) !== undefined) return []
   const what = `the topic of the queue ${shownName(queue)} is deleted, and until it is back workers get no jobs`
   return [
     finding('SUBSCRIPTION_STOPPED', what, {
@@ -378,10 +313,7 @@ export function blockedForLong(queue: QueueRow, lateMs: number): Finding[] {
 }
 
 function isolatedJobs(queue: QueueView): Finding[] {
-  const count = queue.partitions.reduce(
-    (sum, { isolated = 0 }) => sum + isolated,
-    queue.ofStatuses?.direct?.isolated ?? 0,
-  )
+  const count = queue.ofStatuses?.direct?.isolated ?? 0
   if (count === 0) return []
   const attempts = queue.settings?.attempts ?? 3
   const what = `the workers of ${many(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
@@ -394,28 +326,6 @@ function isolatedJobs(queue: QueueView): Finding[] {
       remedy: advice`look in the logs of the workers why they have died. A poison job ends in the dead-letter queue, and the others finish${more}`,
     }),
   ]
-}
-
-function blockingKeys({ queue, jobs }: KnownQueue): Finding[] {
-  const perKey = queue.settings?.maxRunningPerKey ?? 1
-  const lines = queue.partitions.filter(({ longestLine }) => (longestLine?.jobs ?? 0) >= BLOCKED_MIN)
-  return lines
-    .sort((a, b) => b.longestLine!.jobs - a.longestLine!.jobs)
-    .slice(0, LINES_TOLD)
-    .map(partition => {
-      const head = jobs?.lineHeads.find(one => nameOf(one) === nameOf(partition))
-      const key = head?.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
-      return finding(
-        'KEY_BLOCKS',
-        `${many(partition.longestLine!.jobs, 'job')} of ${nameOf(partition)} wait for ${key}`,
-        {
-          because: head
-            ? [finding('OLDEST_JOB', `${jobText(head)} comes first: ${stateText(head, queue)}`)]
-            : [],
-          remedy: `jobs with one key run ${perKey === 1 ? 'one' : perKey} at a time. Fix what holds up the first, or give them finer keys`,
-        },
-      )
-    })
 }
 
 export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding[] {
@@ -448,7 +358,7 @@ export function deadJobs(queue: QueueRow): Finding[] {
 }
 
 export function lateSchedule({ schedule }: QueueRow): Finding[] {
-  if (schedule === null || (schedule.fault === null && schedule.lateMs <= LATE_MS)) return []
+  if (schedule?.count == null || (schedule.fault === null && schedule.lateMs <= LATE_MS)) return []
   const what = `scheduled jobs are late by ${durationText(schedule.lateMs)}: they wait in ${schedule.topic}`
   const why =
     schedule.fault ?? 'more jobs are due than its leader delivers, or the clock of that node is ahead'
@@ -457,15 +367,16 @@ export function lateSchedule({ schedule }: QueueRow): Finding[] {
 
 function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
   const { schedule } = queue
-  if (schedule?.count === null && !image.topic(schedule.topic)?.config[COPY_OF])
+  if (
+    schedule?.count === null &&
+    schedule.fault === null &&
+    whyNoQueue(image, queue.name) === null &&
+    !image.topic(schedule.topic)?.config[COPY_OF]
+  )
     return [
-      finding(
-        'SCHEDULE_LATE',
-        `${schedule.topic} has no leader that is ready, so no scheduled job is delivered`,
-        {
-          remedy: dmq('explain partition', [`${schedule.topic}-0`]),
-        },
-      ),
+      finding('SCHEDULE_LATE', `${schedule.topic} has no leader that is ready, so no job is handed out`, {
+        remedy: dmq('explain partition', [`${schedule.topic}-0`]),
+      }),
     ]
   if (refused.length === 0) return []
   const because = refused
@@ -476,51 +387,34 @@ function refusedJobs({ queue, refused, image }: KnownQueue): Finding[] {
   return [
     finding(
       'JOB_REFUSED',
-      `the topic refuses ${many(refused.length, 'scheduled job')}; each is tried every minute`,
+      `the topic refuses ${many(refused.length, 'delayed record')}; each is tried every minute`,
       {
         because,
-        remedy: advice`change the config of the topic, or remove them: ${command('job remove', queue, ['ID'])}`,
+        remedy: advice`change the config of the topic, or cancel them: ${dmq('topic delayed', [queue.name], { '--cancel': 'ID' })}`,
       },
     ),
   ]
 }
 
-function lost({ queue, image }: KnownQueue): Finding[] {
+function lost({ queue }: KnownQueue): Finding[] {
   if (queue.deleted === 0) return []
   const topic = queue.partitions.find(({ deleted }) => deleted > 0)!.topic
-  const remedy =
-    queue.unread !== undefined || image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
-      ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
-      : advice`let retention wait for it: ${dmq('topic alter', [topic], { '-c': `${RETENTION_WAITS_FOR}=${queue.name}` })}`
-  const what = `${many(queue.deleted, 'job')} of ${shownName(queue)} got lost: records were deleted before they were finished`
+  const remedy = `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
+  const what = `${many(queue.deleted, 'job')} of ${shownName(queue)} got lost: events were deleted before they were read`
   return [finding('JOBS_LOST', what, { remedy })]
 }
 
-function retention({ queue, image, jobs, now }: KnownQueue): Finding[] {
-  return queue.topics.flatMap(name => {
-    const topic = image.topic(name)
-    const isSubscribed = queue.unread !== undefined
-    if (topic === undefined || (!isSubscribed && topic.config[RETENTION_WAITS_FOR] !== queue.name)) return []
-    const retentionMs = configNumber(image.configOf(topic, queue.coordinator), 'retention.ms')
-    const behind = queue.partitions.find(
-      ({ oldestAvailableMs }) => retentionMs >= 0 && oldestAvailableMs > retentionMs,
-    )
-    if (isSubscribed && behind !== undefined)
-      return finding(
-        'RETENTION_WAITS',
-        `retention of ${nameOf(behind)} waits at offset ${behind.start}: that event is unread and older than retention.ms, and the log grows`,
-        {
-          remedy: advice`let its workers catch up, or drop all unfinished jobs and unread events: ${command('queue purge', queue)}`,
-        },
-      )
-    const old = jobs?.firstRecords.find(job => job.topic === name && now - (job.sentAt ?? now) > retentionMs)
-    if (retentionMs < 0 || old === undefined) return []
-    return finding(
-      'RETENTION_WAITS',
-      `retention of ${nameOf(old)} waits at offset ${old.offset}: that job is older than retention.ms, and the log grows`,
-      { remedy: advice`finish the job, or drop all unfinished ones: ${command('queue purge', queue)}` },
-    )
-  })
+function retention({ queue, image }: KnownQueue): Finding[] {
+  const topic = subscribedTopicOf(image, queue.name)
+  if (topic === undefined) return []
+  const retentionMs = configNumber(image.configOf(topic, queue.coordinator), 'retention.ms')
+  const behind = queue.partitions.find(
+    ({ oldestAvailableMs }) => retentionMs >= 0 && oldestAvailableMs > retentionMs,
+  )
+  if (behind === undefined) return []
+  const what = `retention of ${nameOf(behind)} waits at offset ${behind.start}: that event is unread and older than retention.ms, and the log grows`
+  const remedy = advice`let its workers catch up, or drop all unfinished jobs and unread events: ${command('queue purge', queue)}`
+  return [finding('RETENTION_WAITS', what, { remedy })]
 }
 
 /** A transaction that is open for a moment is no finding, so it is told only of a partition that has nothing else to hand out. */
@@ -547,17 +441,9 @@ export function withOtherReaders(
   queue: QueueView,
   readers: readonly string[],
 ): Finding[] {
-  if (queue.settings?.direct !== true) {
-    const mayBeDirect =
-      readers.length === 0 &&
-      queue.settings!.order !== 'key' &&
-      queue.workers.every(({ protocol }) => protocol === 'http')
-    const remedy = advice`nobody else reads its topic, so it can be a direct queue, which is faster: ${command('queue create', queue, [], { '--direct': true })}`
-    return findings.map(one => (mayBeDirect && one.code === 'HEALTHY' ? { ...one, ...remedy } : one))
-  }
   if (readers.length === 0) return [...findings]
   const names = readers.slice(0, PARTITIONS_TOLD).map(contentText).join(', ')
-  const what = `the events in the topic of ${shownName(queue)} become its jobs. Jobs that are sent to this direct queue do not enter that topic, which ${many(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
+  const what = `the events in the topic of ${shownName(queue)} become its jobs. Jobs that are sent to this queue do not enter that topic, which ${many(readers.length, 'other group')} ${readers.length === 1 ? 'reads' : 'read'}: ${names}`
   return [
     ...findings,
     finding('READERS_MISS_JOBS', what, {

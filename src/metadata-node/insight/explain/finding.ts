@@ -76,6 +76,7 @@ export type FindingCode =
   | 'JOBS_LOST'
   | 'RETENTION_WAITS'
   | 'SUBSCRIPTION_STOPPED'
+  | 'QUEUE_RESTS'
   | 'SCHEDULE_LATE'
   | 'JOB_REFUSED'
   | 'TRANSACTION_OPEN'

@@ -1,6 +1,14 @@
-import { FEATURES, type FeatureLevels } from '../../../shared/metadata/features.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import {
+  FEATURES,
+  type FeatureLevels,
+  QUEUES_SUBSCRIBE,
+  supports,
+} from '../../../shared/metadata/features.ts'
+import { groupsAwaitingMigration } from '../../../shared/metadata/old-queues.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { awaitFreshness, type Context, lookoutEndpoint, metadataEndpoint } from '../context.ts'
+import { previewOldQueues } from '../queues/old-queues.ts'
 import { writeOf } from '../write.ts'
 import { assertSupported } from './feature-support.ts'
 
@@ -12,8 +20,8 @@ export const handleDescribeFeatures = metadataEndpoint(
   },
 )
 
-export const handleUpdateFeatures = metadataEndpoint(routes.updateFeatures, async (context, call) => {
-  const { features: levels, validateOnly } = call.body
+export const handleUpdateFeatures = lookoutEndpoint(routes.updateFeatures, async (context, call) => {
+  const { features: levels, validateOnly, migratesQueues, shareGroups = [] } = call.body
   const { proposer } = context.controller.duties
   const intent = { type: 'UpdateFeaturesCommand', levels } as const
   const write = writeOf(context, call)
@@ -22,8 +30,30 @@ export const handleUpdateFeatures = metadataEndpoint(routes.updateFeatures, asyn
     // Every node supports the levels that are in force already.
     await assertSupported(context, raisedOf(context, levels))
   }
-  if (validateOnly !== true) await proposer.submit(write, () => intent)
-  return view(context)
+  const migrates =
+    !supports(context.metadata.image.cluster, QUEUES_SUBSCRIBE) &&
+    supports({ features: levels }, QUEUES_SUBSCRIBE)
+  const oldQueues = migrates ? await previewOldQueues(context, shareGroups) : []
+  if (validateOnly !== true) {
+    const { changed = [], kept = [] } = Object.groupBy(oldQueues, one =>
+      one.staysShareGroup === null ? 'changed' : 'kept',
+    )
+    if (changed.length > 0 && migratesQueues !== true)
+      throw new DmqError(
+        'FEATURE_UPDATE_FAILED',
+        `the jobs that are sent to ${changed
+          .slice(0, 10)
+          .map(one => one.name)
+          .join(
+            ', ',
+          )}${changed.length > 10 ? ' and more' : ''} would no longer be records of their topics. Nothing was changed. See what that means with: dmq features upgrade --dry-run. Then give --yes, or migratesQueues`,
+      )
+    await proposer.submit(write, () => ({
+      ...intent,
+      ...(kept.length > 0 && { shareGroups: kept.map(({ name }) => name) }),
+    }))
+  }
+  return { ...view(context), ...(oldQueues.length > 0 && { oldQueues }) }
 })
 
 function raisedOf({ metadata: { image } }: Context, levels: FeatureLevels): FeatureLevels {
@@ -32,7 +62,9 @@ function raisedOf({ metadata: { image } }: Context, levels: FeatureLevels): Feat
 }
 
 function view({ metadata: { image } }: Context) {
+  const migrating = supports(image.cluster, QUEUES_SUBSCRIBE) ? groupsAwaitingMigration(image) : []
   return {
+    ...(migrating.length > 0 && { migrating }),
     version: image.version,
     features: Object.entries(FEATURES).map(([feature, supported]) => ({
       feature,

@@ -1,7 +1,6 @@
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import { DELETIONS_ARE_RECORDED, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { FlowsTouched } from '../../../shared/protocol/rest/bulk-schemas.ts'
@@ -15,23 +14,15 @@ import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { askAll } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
-import { stopRepeatsOf } from './own-repeats.ts'
 import { sparedTopics } from './spared-topics.ts'
-import { askAbout, queueOf } from './views.ts'
+import { askAbout, queueOf, requireQueue } from './views.ts'
 
-/** The group goes last. So a request that has failed halfway still finds the queue when it is repeated. */
+/** Its configs go last. So a request that has failed halfway still finds the queue when it is repeated. */
 export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (context, call) => {
   const { topics, proposer } = context.controller.duties
   const name = groupIn(call)
+  requireQueue(context, name)
   const queue = await queueOf(context, name)
-  const members = queue.workers.filter(({ protocol }) => protocol === 'kafka').map(({ name }) => name)
-  if (members.length > 0)
-    throw new DmqError(
-      'GROUP_NOT_EMPTY',
-      `the queue ${name} has share consumers, which would make its group again: stop them first`,
-      { members },
-    )
-
   const { image } = context.metadata
   const all = topicsOf(queue).filter(topic => image.topic(topic) !== undefined)
   const own = call.query.keepTopics === true ? [] : await ownTopics(context, name, all)
@@ -52,7 +43,7 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
       .map(one => ({ ...one, groups: one.groups.filter(group => access.sees(onGroup('DESCRIBE', group))) })),
   }
   if (call.query.validateOnly === true) {
-    const flows = queue.settings?.direct ? await flowsThrough(context, name) : undefined
+    const flows = await flowsThrough(context, name)
     return {
       ...answer,
       ...(flows && { flows: { ...flows, relatives: visibleRelatives(access, flows.relatives) } }),
@@ -61,21 +52,18 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
 
   const write = unkeyedWriteOf(context, call)
   const { schedule } = queue
-  const isSecond = schedule !== null && schedule.topic !== scheduleNameOf(name)
-  if (isSecond && schedule.repeating !== 0) await stopRepeatsOf(context, name, schedule.topic)
   for (const topic of deletedTopics) {
     // Told first: a deletion that times out may still happen, and a repeat would not find the topic.
     call.alsoChanges?.([{ resourceType: 'TOPIC', resourceName: topic }])
     await topics.delete(topic, topic === schedule?.topic, write)
   }
   for (const topic of waiting) await topics.updateConfig(topic, { [RETENTION_WAITS_FOR]: null }, write)
+  await askAbout(context, name, requestOf(routes.deleteCoordinatedQueue, { params: { groupId: name } }))
   const keys = Object.keys(ownConfigOf(context.metadata.image.cluster, { kind: 'group', name }) ?? {})
   const config = Object.fromEntries(keys.map(key => [key, null]))
   if (keys.length > 0)
     await proposer.submit(write, () => ({ type: 'ChangeOwnConfigCommand', kind: 'group', name, config }))
-  if (supports(context.metadata.image.cluster, DELETIONS_ARE_RECORDED))
-    await proposer.submit(write, () => ({ type: 'NoteDeletionCommand', queue: name }))
-  await askAbout(context, name, requestOf(routes.deleteCoordinatedQueue, { params: { groupId: name } }))
+  await proposer.submit(write, () => ({ type: 'NoteDeletionCommand', queue: name }))
   return answer
 })
 

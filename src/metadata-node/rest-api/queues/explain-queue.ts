@@ -3,7 +3,7 @@ import type { KEY_ORDERS, KeyList } from '../../../shared/protocol/rest/key-sche
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { WAITING_CHILDREN } from '../../../shared/protocol/rest/tracked-limits.ts'
+import { WAITING_CHILDREN } from '../../../shared/protocol/rest/status-limits.ts'
 import { onGroup } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import type { KnownFlow } from '../../insight/explain/explain-flow.ts'
@@ -37,29 +37,23 @@ export async function findingsOfQueue(
     ...waitingParent(queue, LATE_MS, await oldestFlowOf(context, queue, caller)),
   ]
   const ofKeys = keyFindings(queue, await knownKeysOf(context, queue, caller))
-  const findings = explainQueue(
-    { queue, image, jobs, whyUnknown, refused, ofFlows, ofKeys, now: context.clock.epoch() },
-    (topic, id) =>
-      image.topic(topic)?.rows[id] === undefined
-        ? []
-        : explainPartition(image, history, knownPartition(context, { topic, id })),
+  const findings = explainQueue({ queue, image, jobs, whyUnknown, refused, ofFlows, ofKeys }, (topic, id) =>
+    image.topic(topic)?.rows[id] === undefined
+      ? []
+      : explainPartition(image, history, knownPartition(context, { topic, id })),
   )
-  const { direct, track } = queue.settings ?? {}
-  const mayBeDirect = track && findings[0]!.code === 'HEALTHY'
-  if (!direct && !mayBeDirect) return findings
-  const { groups, queues, silent } = await context.lookout.survey.fresh()
+  if (queue.settings === null) return findings
+  const { groups, queues } = await context.lookout.survey.fresh()
   const readers = [
     ...groups.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),
     ...queues.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),
   ].filter(name => name !== groupId)
   const access = context.security.accessOf(caller)
-  if (direct)
-    return withOtherReaders(
-      findings,
-      queue,
-      [...new Set(readers)].filter(name => access.sees(onGroup('DESCRIBE', name))),
-    )
-  return silent.length > 0 ? findings : withOtherReaders(findings, queue, readers)
+  return withOtherReaders(
+    findings,
+    queue,
+    [...new Set(readers)].filter(name => access.sees(onGroup('DESCRIBE', name))),
+  )
 }
 
 function refusalIn(error: unknown): DmqError {

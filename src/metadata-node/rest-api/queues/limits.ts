@@ -1,25 +1,25 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { queueLimitFault, queueLimitIn } from '../../../shared/metadata/queue-limits.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { DIRECT, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { changeQueueConfig } from './group-config.ts'
 import { planLimits } from './queue-plan.ts'
-import { queueOf, topicsOf } from './views.ts'
+import { requireQueue, shareGroupFactsOf } from './views.ts'
 
 export const handleLimitQueue = metadataEndpoint(routes.limitQueue, async (context, call) => {
   const name = groupIn(call)
-  const queue = await queueOf(context, name)
-  const config = planLimits(context.metadata.image, queue, call.body)
+  requireQueue(context, name)
+  const config = planLimits(context.metadata.image, name, call.body)
   await changeQueueConfig(context, name, config, writeOf(context, { ...call, query: {} }))
   return { isPinned: shareRulesOf(context.metadata.image.cluster, name).areLimitsPinned }
 })
 
 /**
- * Throws if a queue with another name takes its jobs from this topic, and has a limit that does not fit so many partitions. Only the
- * coordinators know which topic such a queue reads.
+ * Throws if a share group reads this topic, and has a limit that does not fit so many partitions. Only the
+ * coordinators know which topic such a group reads.
  */
 export async function requireNoLimitedQueue(
   context: Context,
@@ -28,12 +28,11 @@ export async function requireNoLimitedQueue(
 ): Promise<void> {
   const { image } = context.metadata
   const limited = (image.cluster.ownConfigs ?? []).filter(
-    ({ kind, name, config }) =>
-      kind === 'group' && queueLimitIn(config) !== null && image.topic(name) === undefined,
+    ({ kind, config }) => kind === 'group' && queueLimitIn(config) !== null && config[DIRECT] !== 'true',
   )
   for (const { name, config } of limited) {
     const fault = queueLimitFault(image, { name, config }, topic, partitions)
-    if (fault !== null && (await topicsOf(context, name)).includes(topic))
+    if (fault !== null && (await shareGroupFactsOf(context, name)).topics.includes(topic))
       throw new DmqError('INVALID_PARTITIONS', fault)
   }
 }

@@ -5,21 +5,10 @@ import { mapSettings } from '../../../shared/base/queue-settings.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import {
-  DELETIONS_ARE_RECORDED,
-  QUEUES_SUBSCRIBE,
-  requireSupport,
-  supports,
-} from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { isOldQueue } from '../../../shared/metadata/old-queues.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
-import {
-  directFault,
-  LIMIT_CONFIGS,
-  LIMITS_PINNED,
-  queueLimitFault,
-  queueLimitIn,
-} from '../../../shared/metadata/queue-limits.ts'
+import { LIMIT_CONFIGS, LIMITS_PINNED } from '../../../shared/metadata/queue-limits.ts'
 import {
   BESIDE_JOB_BYTES,
   scheduleNameOf,
@@ -29,32 +18,22 @@ import {
 import {
   DIRECT,
   FROM,
+  LOCKS_MAX,
   OF_BULLMQ,
   shareRulesFrom,
+  shareRulesOf,
   TOPIC_IS_OLDER,
   WHERE,
 } from '../../../shared/metadata/share-config.ts'
-import { fromText } from '../../../shared/metadata/subscriptions.ts'
+import { fromText, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
-import {
-  configNumber,
-  QUEUE_TOPIC,
-  RETENTION_WAITS_FOR,
-  TAKES_DEAD_LETTERS,
-} from '../../../shared/metadata/topic-config.ts'
+import { configNumber, QUEUE_TOPIC, TAKES_DEAD_LETTERS } from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { LimitsBody } from '../../../shared/protocol/rest/queue-setting-schemas.ts'
-import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configOf } from '../topics/update-topic.ts'
-import {
-  checkSelection,
-  checkTopicIsMeant,
-  checkWithoutTopic,
-  needsCursor,
-  startOf,
-} from './subscription-plan.ts'
+import { checkSelection, checkTopicIsMeant, checkWithoutTopic, startOf } from './subscription-plan.ts'
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
@@ -62,6 +41,7 @@ const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 const ATTEMPTS = 'share.delivery.count.limit'
 const BACKOFF_MAX = 'share.release.backoff.max.ms'
+const LOCKS = 'share.partition.max.record.locks'
 const JOB_BYTES = 'max.message.bytes'
 /** Room for the headers that a dead letter has beyond its job. */
 const LETTER_EXTRA_BYTES = 16 * 1024
@@ -74,48 +54,40 @@ export type QueuePlan = {
   readonly letterTopic: string | null
   readonly scheduleTopic: string
   readonly groupConfig: Config
+  /** True: a share group becomes this queue. */
+  readonly takesOver: boolean
   /** Configs that were given with other values, and stay since they are pinned. */
   readonly keptLimits: string[]
   readonly newTopics: readonly TopicRequest[]
   readonly changedTopics: readonly { readonly topicName: string; readonly config: Config }[]
 }
 
-/** Throws if the request is wrong, or contradicts what exists. `topics`: those from which the queue takes jobs already. */
+/** Throws if the request is wrong, or contradicts what exists. `ofShareGroup`: the topics of the share group with its name, which it takes over. */
 export function planQueue(
   image: Image,
   body: CreateQueueBody,
-  topics: readonly string[],
+  ofShareGroup: readonly string[],
   now: number,
 ): QueuePlan {
   const { name } = body
+  checkKind(body, ofShareGroup)
   const ownLog = image.topic(scheduleNameOf(name))
-  const stored = topics.includes(name) ? name : (topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name))
+  const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
+  const isQueue = before[DIRECT] === 'true'
+  const topics = !isQueue ? ofShareGroup : ownLog === undefined ? [] : [topicOfQueue(image, name)]
+  const stored = topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name)
   // The log of a queue without a topic stands in for that, so its permissions guard the jobs.
   const topic = body.topic === false ? scheduleNameOf(name) : (body.topic ?? stored)
   const hasNoTopic = body.topic === false || (body.topic === undefined && stored === scheduleNameOf(name))
   checkNames(name, hasNoTopic ? name : topic)
   if (hasNoTopic) checkWithoutTopic(image, body, topics)
   else checkTopic(image, name, topic, topics)
-  const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const prefix = letterPrefixOf(image)
-  // Nobody can be reading a topic that does not exist.
-  const isNew = topic === name && image.topic(name) === undefined && Object.keys(before).length === 0
-  const isTopicOlder =
-    topic === name &&
-    image.topic(name) !== undefined &&
-    image.topic(scheduleNameOf(name)) === undefined &&
-    Object.keys(before).length === 0 &&
-    supports(image.cluster, DELETIONS_ARE_RECORDED)
-  const isFresh = topics.length === 0 && Object.keys(before).length === 0
+  const takesOver = !isQueue && (topics.length > 0 || isOldQueue(before))
+  const isFresh = !isQueue && !takesOver
+  const isTopicOlder = isFresh && topic === name && image.topic(name) !== undefined && ownLog === undefined
   if (isFresh) checkTopicIsMeant(image, body, `${prefix}${name}`)
-  const hasCursors = supports(image.cluster, QUEUES_SUBSCRIBE)
-  const maySubscribe = isFresh && hasCursors
-  const selects = Boolean(body.where || body.keyBy) || (isFresh && needsCursor(body.from))
-  if (selects) requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'where, keyBy and this from need')
-  const isDirectByDefault =
-    (maySubscribe || (body.direct === 'ifNew' && isNew)) && body.config?.[DIRECT] === undefined
-  const direct = typeof body.direct === 'boolean' ? body.direct : isDirectByDefault || undefined
-  const asked = changesIn(before, givenConfig(image, body, direct))
+  const asked = changesIn(before, givenConfig(image, body))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
   const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
@@ -124,30 +96,25 @@ export function planQueue(
     ...before,
     ...Object.fromEntries(changes),
   }
-  const subscribes = after[DIRECT] === 'true' && (topic === name || maySubscribe || FROM in before)
-  if (subscribes && hasCursors && before[DIRECT] !== 'true')
-    after[FROM] = fromText(isFresh ? startOf(body, now) : 'shareGroup', now)
-  if (isFresh && subscribes && hasCursors && !body.isBullmq) Object.assign(after, usualRetries(image, after))
+  const known = image.topic(topic)
+  if (!isQueue)
+    Object.assign(after, {
+      [DIRECT]: 'true',
+      [FROM]: fromText(isFresh ? startOf(body, now) : 'shareGroup', now),
+    })
+  if (isFresh && !body.isBullmq) Object.assign(after, usualRetries(image, after))
+  if (takesOver && !(LOCKS in asked)) Object.assign(after, locksInAll(image, name, known?.rows.length))
   // A stored maximum must not cut a first backoff that is given without one.
   if (Number(after[BACKOFF_MAX]) < (body.backoffMs ?? 0) && !(BACKOFF_MAX in givenConfig(image, body)))
     after[BACKOFF_MAX] = `${body.backoffMs}`
   checkSelection(after)
-  // Until the queue is direct, a delayed job can still be sent, which the filter would take for an event.
-  if (after[WHERE] && !isFresh && before[DIRECT] !== 'true' && subscribes)
+  // The delayed jobs of an older release are records of its topic, which a filter would take for events.
+  if (after[WHERE] && takesOver)
     throw new DmqError(
       'INVALID_CONFIG',
-      `where could drop the delayed jobs of ${name}, which is not direct yet. Make it direct first, and then give where`,
+      `where could drop the delayed jobs of ${name}, which is a share group. Make it a queue first, and then give where`,
     )
-  if (isFresh && !subscribes && needsCursor(body.from))
-    throw new DmqError('INVALID_REQUEST', 'from is neither earliest nor latest, which needs a direct queue')
-  if ((after['dmq.share.tracked'] === 'true' || after[DIRECT] === 'true') && topic !== name && !subscribes)
-    throw new DmqError(
-      'INVALID_CONFIG',
-      `the queue ${name} reads the topic ${topic}, and was not created as a direct queue. So it cannot be direct, or track its jobs. Create a new queue on that topic`,
-    )
-  if (hasNoTopic && !subscribes)
-    throw new DmqError('INVALID_REQUEST', 'topic is false, which needs a new queue that is direct')
-  if (subscribes && ownLog !== undefined && (ownLog.config[QUEUE_TOPIC] || name) !== topic)
+  if (ownLog !== undefined && (ownLog.config[QUEUE_TOPIC] || name) !== topic)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
       `${ownLog.name} is left from a queue with another topic than ${topic}. Delete it, or choose another name`,
@@ -159,14 +126,13 @@ export function planQueue(
       `${LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,
     )
 
-  const known = image.topic(topic)
   checkSize(topic, body, 'partitions', known?.rows.length)
   checkSize(topic, body, 'replicationFactor', known?.replicationFactor)
   const defaults = topicDefaults(image)
   // With one partition, BullMQ's jobs begin in their order.
-  const usualPartitions = queueLimitIn(after) === null && !body.isBullmq ? defaults.numPartitions : 1
+  const usualPartitions = body.isBullmq ? 1 : defaults.numPartitions
   const partitions = known?.rows.length ?? body.partitions ?? usualPartitions
-  checkLimits(image, { name, config: after }, topic, partitions)
+  checkLimits(after)
   // A thin topic does not make the jobs and the dead letters of its queue thin.
   const replicationFactor =
     body.replicationFactor ?? Math.max(known?.replicationFactor ?? 1, defaults.replicationFactor)
@@ -184,29 +150,21 @@ export function planQueue(
   }
   if (letterTopic !== null)
     add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...roomIn(letterTopic, LETTER_EXTRA_BYTES) })
-  const isFurther = subscribes && topic !== name
-  if (!hasNoTopic)
-    add(topic, partitions, {
-      // Retention waits for one share group. A second queue on the topic does not take that from the first.
-      ...(!(subscribes && hasCursors) && {
-        [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name,
-      }),
-      ...(isFurther ? ofTopic : given),
-    })
-  const owner = subscribes ? name : topic
-  const scheduleTopic = scheduleNameOf(owner)
+  const isFurther = topic !== name
+  if (!hasNoTopic) add(topic, partitions, isFurther ? ofTopic : given)
+  const scheduleTopic = scheduleNameOf(name)
   const schedule = image.topic(scheduleTopic)
   add(scheduleTopic, 1, {
     ...(schedule === undefined && {
-      ...scheduleTopicConfig(owner),
+      ...scheduleTopicConfig(name),
       ...(isFurther && { [QUEUE_TOPIC]: topic }),
     }),
     ...roomIn(scheduleTopic, body.jobBytesMax === undefined ? 0 : BESIDE_JOB_BYTES.schedule),
   })
-  if (schedule !== undefined && scheduleTargetOf(schedule) !== owner)
+  if (schedule !== undefined && scheduleTargetOf(schedule) !== name)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
-      `the scheduled jobs of ${owner} would wait in ${scheduleTopic}, but that topic exists and is not its schedule. Delete it, or choose another name`,
+      `the jobs of ${name} would be stored in ${scheduleTopic}, but that topic exists and is not its log. Delete it, or choose another name`,
     )
 
   return {
@@ -218,6 +176,7 @@ export function planQueue(
       ...bullmqMark(body, before, after),
       ...(isTopicOlder && { [TOPIC_IS_OLDER]: 'true' }),
     }),
+    takesOver,
     keptLimits,
     newTopics: wanted.filter(({ topicName }) => image.topic(topicName) === undefined),
     changedTopics: wanted
@@ -229,28 +188,42 @@ export function planQueue(
   }
 }
 
-/** A queue is marked before a change of its attempts can change the guess. One that tracks no jobs may still become BullMQ's. */
+/** A queue is marked before a change of its attempts can change the guess. A share group that has tracked no jobs may still become BullMQ's. */
 function bullmqMark({ name, isBullmq, attempts }: CreateQueueBody, before: Config, after: Config): Config {
-  const old = shareRulesFrom(before)
   const next = shareRulesFrom(after)
-  if (next.isBullmq !== null || !next.tracksAll) return {}
+  if (next.isBullmq !== null) return {}
+  const hasTracked = before[DIRECT] === 'true' || before['dmq.share.tracked'] === 'true'
+  const old = shareRulesFrom(before)
   // The attempts that a queue had for its plain jobs are no sign of BullMQ.
-  const mark =
-    isBullmq ?? isQueueOfBullmq(name, old.tracksAll ? old : { ...next, deliveriesMax: attempts ?? 0 })
+  const mark = isBullmq ?? isQueueOfBullmq(name, hasTracked ? old : { ...next, deliveriesMax: attempts ?? 0 })
   // Each start of an application calls this, and must not need a write.
-  return old.tracksAll && mark === isQueueOfBullmq(name, next) ? {} : { [OF_BULLMQ]: `${mark}` }
+  return hasTracked && mark === isQueueOfBullmq(name, next) ? {} : { [OF_BULLMQ]: `${mark}` }
 }
 
-/** Returns the configs that change. Throws if the queue, whose topics have so many partitions, cannot have them. */
-export function planLimits(
-  image: Image,
-  { name, topics, partitions }: QueueView,
-  { isPinned, ...limits }: LimitsBody,
-): Config {
+function checkKind({ name, direct, track, config }: CreateQueueBody, ofShareGroup: readonly string[]): void {
+  if (direct === false || track === false || `${config?.[DIRECT]}` === 'false')
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${track === false ? 'track' : 'direct'} is false, but every queue keeps its jobs in its own log. Leave that out. To write what the consumers of a topic see, use publish`,
+    )
+  if (ofShareGroup.length > 1)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${name} is a share group that reads ${ofShareGroup.join(' and ')}, and a queue has one topic. Choose another name`,
+    )
+}
+
+/** A share group may run so many records in each partition, and a queue so many jobs in all. */
+function locksInAll({ cluster }: Image, name: string, partitions = 1): Config {
+  const locks = Math.min(LOCKS_MAX, partitions * shareRulesOf(cluster, name).locksMax)
+  return partitions > 1 ? { [LOCKS]: `${locks}` } : {}
+}
+
+/** Returns the configs that change. Throws if the queue cannot have them. */
+export function planLimits(image: Image, name: string, { isPinned, ...limits }: LimitsBody): Config {
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const changes = changesIn(before, givenConfig(image, { name, ...limits }))
-  if (Object.keys(changes).length > 0)
-    checkLimits(image, { name, config: { ...before, ...changes } }, topics.join(' and '), partitions.length)
+  if (Object.keys(changes).length > 0) checkLimits({ ...before, ...changes })
   if (isPinned === undefined || isPinned === (before[LIMITS_PINNED] === 'true')) return changes
   return { ...changes, [LIMITS_PINNED]: `${isPinned}` }
 }
@@ -305,15 +278,7 @@ function checkTopic(image: Image, name: string, topic: string, topics: readonly 
     )
 }
 
-function checkLimits(
-  image: Image,
-  queue: { readonly name: string; readonly config: Config },
-  topic: string,
-  partitions: number,
-): void {
-  const { config } = queue
-  const fault = queueLimitFault(image, queue, topic, partitions) ?? directFault(queue.name, config)
-  if (fault !== null) throw new DmqError('INVALID_CONFIG', fault)
+function checkLimits(config: Config): void {
   const perKey = Number(config['dmq.share.max.running.per.key'] ?? 0)
   if (perKey > 1 && config['dmq.share.order'] === 'key')
     throw new DmqError(
@@ -359,13 +324,11 @@ function usualRetries({ cluster }: Image, given: Config): Config {
   }
 }
 
-function givenConfig({ cluster }: Image, body: CreateQueueBody, direct?: boolean): Config {
+function givenConfig({ cluster }: Image, body: CreateQueueBody): Config {
   const ofTable = mapSettings('config', ({ config }, name) => [config!, body[name]] as const)
-  const settings = [
-    ...Object.values(ofTable),
-    ['dmq.share.tracked', body.track] as const,
-    [DIRECT, direct] as const,
-  ].flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`.trim()] as const]))
+  const settings = Object.values(ofTable).flatMap(([key, value]) =>
+    value === undefined ? [] : [[key, `${value}`.trim()] as const],
+  )
   const twice = settings.find(([key]) => body.config?.[key] !== undefined)
   if (twice !== undefined)
     throw new DmqError('INVALID_REQUEST', `${twice[0]} is given as a setting and as a config; give it once`)

@@ -1,5 +1,6 @@
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
-import { BULLMQ_DB, bullmqDbIn, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { BULLMQ_DB, bullmqDbIn } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
@@ -11,11 +12,7 @@ export const handleRecordDatabase = metadataEndpoint(routes.recordDatabase, asyn
   const { name, db } = call.body
   const recorded = () => bullmqDbIn(ownConfigOf(metadata.image.cluster, { kind: 'group', name }))
 
-  if (
-    recorded() === null &&
-    !databaseClaims.has(name) &&
-    shareRulesOf(metadata.image.cluster, name).tracksAll
-  ) {
+  if (recorded() === null && !databaseClaims.has(name) && hasSubscription(metadata.image, name)) {
     const claim = proposer.submit(unkeyedWriteOf(context, call), () => ({
       type: 'ChangeOwnConfigCommand',
       kind: 'group',

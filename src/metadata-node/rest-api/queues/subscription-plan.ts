@@ -5,18 +5,12 @@ import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { KEY_BY, WHERE } from '../../../shared/metadata/share-config.ts'
 import type { Start } from '../../../shared/metadata/subscriptions.ts'
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import { pathIn, pathsIn } from '../../../shared/where/where.ts'
-
-/** True if only a subscription can begin there. */
-export function needsCursor(from: CreateQueueBody['from']): boolean {
-  return from !== undefined && from !== 'earliest' && from !== 'latest'
-}
 
 export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): Start {
   if (typeof from !== 'string' || from === 'earliest' || from === 'latest') return from
@@ -33,10 +27,10 @@ export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): St
  * The topic that a deleted queue has left has the other two beside it.
  */
 export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTopic: string): void {
-  const { name, topic, direct, track, attempts } = body
+  const { name, topic, track, attempts } = body
   // The library of 0.8 does not say that it is BullMQ's, but only it asks for these two.
   const isBullmq = body.isBullmq ?? (track === true && attempts === BULLMQ_DELIVERIES)
-  if (!isBullmq || topic !== undefined || direct === false || image.topic(name) === undefined) return
+  if (!isBullmq || topic !== undefined || image.topic(name) === undefined) return
   if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
   const command = commandLine('queue create', [name], { '--attempts': BULLMQ_DELIVERIES })
   throw new DmqError(
@@ -48,7 +42,6 @@ export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTop
 /** `topics`: those that the queue has already. */
 export function checkWithoutTopic(image: Image, body: CreateQueueBody, topics: readonly string[]): void {
   const { name } = body
-  requireSupport(image.cluster, QUEUES_SUBSCRIBE, 'a queue without a topic needs')
   if (topics.length > 0 && !topics.includes(scheduleNameOf(name)))
     throw new DmqError(
       'INVALID_REQUEST',

@@ -1,6 +1,7 @@
-import { DmqError } from '../../../shared/base/errors.ts'
 import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
+import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
+import type { ShareGroupFacts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { type RestRequest, requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../../shared/protocol/rest/route.ts'
@@ -30,14 +31,12 @@ export function queueOf(context: Context, groupId: string, caller?: Caller): Pro
   return askAbout(context, groupId, requestOf(routes.describeQueueAtStorage, { params: { groupId } }), caller)
 }
 
-/** Resolves with none for a queue that does not exist. */
-export async function topicsOf(context: Context, name: string): Promise<readonly string[]> {
-  try {
-    return (await queueOf(context, name)).topics
-  } catch (error) {
-    if (error instanceof DmqError && error.code === 'UNKNOWN_GROUP') return []
-    throw error
-  }
+/** Resolves with what the storage nodes know of the share group with this name, also if there is none. */
+export function shareGroupFactsOf(context: Context, groupId: string): Promise<ShareGroupFacts> {
+  const { image } = context.metadata
+  if (image.topic(GROUPS_TOPIC) === undefined)
+    return Promise.resolve({ topics: [], members: [], hasShareConsumers: false, hasOwnJobs: false })
+  return askAbout(context, groupId, requestOf(routes.surveyShareGroup, { params: { groupId } }))
 }
 
 /** Asks the coordinator of a queue; with `caller`, in that one's name. */
@@ -49,4 +48,10 @@ export async function askAbout<R extends Route>(
 ): Promise<AnswerOf<R>> {
   const unknown = { code: 'UNKNOWN_GROUP', what: `queue ${JSON.stringify(id)}` } as const
   return askCoordinator(context, { topic: GROUPS_TOPIC, id, unknown }, request, QUEUE_MS_MAX, caller)
+}
+
+/** Throws unless there is a queue with this name, which can be changed now. */
+export function requireQueue({ metadata: { image } }: Context, name: string): void {
+  const fault = whyNoQueue(image, name)
+  if (fault !== null) throw fault
 }

@@ -9,6 +9,7 @@ import { type Decision, reject } from '../decision.ts'
 import { LIMITS_ARE_SHARED_OUT, levelOf, QUEUES_SUBSCRIBE, supports, TOPICS_ARE_QUEUES } from '../features.ts'
 import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
+import { withMigrationMark } from '../old-queues.ts'
 import { checkOwnConfig } from '../own-config.ts'
 import { directFault, LIMIT_CONFIGS, queueLimitFault, queueLimitIn, switchFault } from '../queue-limits.ts'
 import { DIRECT } from '../share-config.ts'
@@ -56,11 +57,13 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
     (supports(cluster, QUEUES_SUBSCRIBE) ? subscriptionFault(name, before, after) : null) ??
     unfit ??
     directFault(name, after) ??
-    switchFault(name, before, after)
+    (supports(cluster, QUEUES_SUBSCRIBE) ? null : switchFault(name, before, after))
   if (fault !== null) return reject('INVALID_CONFIG', fault)
 
   // Sorted, so that all nodes hash the same state.
-  const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))
+  const marked =
+    kind === 'group' && supports(cluster, QUEUES_SUBSCRIBE) ? withMigrationMark(after, false) : after
+  const entries = Object.entries(marked).sort(([a], [b]) => (a < b ? -1 : 1))
   if (JSON.stringify(entries) === JSON.stringify(Object.entries(before))) return { changes: [] }
 
   const { ownConfigs = [], ...others } = cluster

@@ -1,9 +1,10 @@
 import { assert } from '../../base/assert.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, reject } from '../decision.ts'
-import { FEATURES, type FeatureLevels, supportedRange } from '../features.ts'
+import { FEATURES, type FeatureLevels, QUEUES_SUBSCRIBE, supportedRange, supports } from '../features.ts'
 import type { Image } from '../image.ts'
 import { type ClusterSettings, MIN_INSYNC, minIsrSetting, requiredIsr } from '../min-isr.ts'
+import { withOldQueuesMarked } from '../old-queues.ts'
 import { originalReplicas } from '../reassignment.ts'
 
 /** Raises the levels of features, all of them or none. The proposer has asked before whether every node supports them. */
@@ -11,9 +12,15 @@ export type UpdateFeaturesCommand = {
   readonly type: 'UpdateFeaturesCommand'
   readonly time: number
   readonly levels: FeatureLevels
+  /** Groups that have the configs of a queue, and are not to become one. */
+  readonly shareGroups?: readonly string[]
 }
 
-export function decide(image: Image, { levels }: UpdateFeaturesCommand, moment: Moment): Decision {
+export function decide(
+  image: Image,
+  { levels, shareGroups = [] }: UpdateFeaturesCommand,
+  moment: Moment,
+): Decision {
   for (const [name, level] of Object.entries(levels)) {
     const fault = faultOf(image, name, level)
     if (fault !== null) return reject('FEATURE_UPDATE_FAILED', fault)
@@ -22,7 +29,8 @@ export function decide(image: Image, { levels }: UpdateFeaturesCommand, moment: 
   const { features } = cluster
   const raised = { ...features, ...levels }
   if (Object.keys(raised).every(name => raised[name] === features[name])) return { changes: [] }
-  const after = { ...cluster, features: raised }
+  const migrates = !supports(cluster, QUEUES_SUBSCRIBE) && supports({ features: raised }, QUEUES_SUBSCRIBE)
+  const after = { ...(migrates ? withOldQueuesMarked(cluster, shareGroups) : cluster), features: raised }
   return { changes: [{ kind: 'clusterSet', cluster: after }, ...keptMinimums(image, after, moment)] }
 }
 

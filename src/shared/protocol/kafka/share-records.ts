@@ -1,6 +1,6 @@
 import { bool, i8, i16, i32, i64, list, type Message, optional, struct, text, uuid } from './fields.ts'
 
-/** `storage-node/queues/job.ts` and `storage-node/queues/share-state.ts` explain these fields. States and causes are numbered. */
+/** `storage-node/shares/job.ts` and `storage-node/shares/share-state.ts` explain these fields. States and causes are numbered. */
 const job = {
   state: i8,
   deliveryCount: i16,

@@ -4,8 +4,8 @@ import Type, { type Static } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
 import { PHASES } from '../rest/job-phases.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
+import { ListedStatus } from './leader-messages.ts'
 import { toSchedule } from './to-schedule.ts'
-import { FollowUp, LeftLetter, ListedStatus } from './tracked-fields.ts'
 
 const number = Type.Number()
 
@@ -30,24 +30,6 @@ const Wanted = Type.Object({
   action: Type.Enum(['retry', 'remove', 'purge']),
   phases: Type.Array(Type.Enum(PHASES)),
   filter: Type.Optional(DeadFilter),
-  /** True: also the jobs whose records lie in the topic. Else the caller looks at those, since only the topic knows their exact phases. */
-  takesQueued: Type.Boolean(),
-  /** True: also the dead jobs that have dead letters. They are not counted, since the caller counts the letters. */
-  takesLettered: Type.Boolean(),
-  /** The jobs that have failed before this time have lost their dead letters. */
-  lettersSince: Type.Optional(number),
-  /** True: the caller drops ranges of records between its first and its last pass through the statuses. */
-  dropsRecords: Type.Optional(Type.Boolean()),
-  /** True: the reserved ids of unique jobs are freed too. */
-  freesIds: Type.Optional(Type.Boolean()),
-  /**
-   * Only the jobs that have got their statuses from records since this offset. With `droppedBefore`, also those whose records the caller
-   * has just dropped and counted, which lie before these offsets.
-   */
-  adoptedSince: Type.Optional(number),
-  droppedBefore: Type.Optional(Type.Array(number)),
-  /** The caller has removed all matching records before these offsets, also those that workers had locked. */
-  removedBefore: Type.Optional(Type.Array(number)),
 })
 export type Wanted = Static<typeof Wanted>
 
@@ -71,53 +53,26 @@ export const changeMany = toSchedule(
     spared: number,
     idTaken: number,
     relatives: Type.Array(Relatives),
-    followUps: Type.Array(FollowUp),
-    leftLetters: Type.Array(LeftLetter),
   }),
 )
 
-/** `lost`: the list has begun at another leader, or has rested for too long. */
-const Lost = Type.Literal('lost')
-
-/**
- * Lists the unfinished jobs, each once. `from` null: the first ones, and the leader remembers nothing. Else their index in the selection
- * that the first such request makes. `changedSince`: that has only the jobs that were written since this offset.
- */
-export const listUnfinishedStatuses = toSchedule(
-  'tracked-list-unfinished',
+/** A page of the jobs in several states, from an index in the selection of the list with this id. `lost`: the leader does not know that list. */
+export const listWhole = toSchedule(
+  'tracked-list-whole',
   {
     id: Type.String(),
-    page: number,
-    from: Nullable(number),
+    phases: Type.Array(Type.Enum(PHASES)),
+    from: number,
     limit: number,
     valueBytes: number,
     keyHash: Type.Optional(number),
-    changedSince: Type.Optional(number),
   },
   Type.Union([
-    Lost,
-    Type.Object({ boundary: Boundary, jobs: Type.Array(ListedStatus), next: Nullable(number) }),
+    Type.Literal('lost'),
+    Type.Object({
+      jobs: Type.Array(ListedStatus),
+      next: Nullable(number),
+      lacksJobs: Type.Optional(Type.Boolean()),
+    }),
   ]),
-)
-
-export const Traces = Type.Object({
-  names: Type.Array(Type.String()),
-  /** A name for its partition, and an offset. */
-  record: Type.Optional(Type.Object({ partition: Type.String(), offset: number })),
-})
-/** By these a list knows a job again that has moved to another source. */
-export type Traces = Static<typeof Traces>
-
-/** Asks which of the `asked` jobs the pages before this one have shown, and notes that this page shows the `shown` ones. */
-export const compareListed = toSchedule(
-  'tracked-list-compare',
-  { id: Type.String(), page: number, asked: Type.Array(Traces), shown: Type.Optional(Type.Array(Traces)) },
-  Type.Union([Lost, Type.Array(Type.Boolean())]),
-)
-
-/** An operator has removed this record, which a worker may have locked. From the response on, it gets no status. */
-export const noteRemovedRecord = toSchedule(
-  'tracked-record-removed',
-  { partition: number, offset: number },
-  Type.Boolean(),
 )

@@ -3,9 +3,9 @@
 import Type, { type Static } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
 import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
+import { ChangeResult } from '../rest/job-change-schemas.ts'
 import { Descendant } from '../rest/new-job-schemas.ts'
 import { Content } from '../rest/record-schemas.ts'
-import { ChangeResult } from '../rest/tracked-schemas.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
 const { Optional: optional } = Type

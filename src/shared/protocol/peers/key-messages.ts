@@ -1,4 +1,4 @@
-// To the leader of a direct queue's schedule, about its keys.
+// To the leader of a queue's schedule, about its keys.
 
 import Type from 'typebox'
 import { KeyList, KeysAsked, KeyView, SetKeyBody } from '../rest/key-schemas.ts'

@@ -1,7 +1,7 @@
 // From the leader of a queue to the leaders of its topic, about what its share group has left there.
 
 import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
-import { bool, i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
+import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { binaryMessage } from './message.ts'
 
 /**
@@ -27,17 +27,55 @@ export const listOldRecords = binaryMessage({
       struct({
         next: i64,
         end: i64,
-        running: i32,
         dying: i32,
         removed: list(i64),
         listedEnd: i64,
         records: list(
           struct({
             offset: i64,
-            state: oneOf(['waiting', 'redriven', 'running']),
+            state: oneOf(['waiting', 'redriven']),
             attempts: i32,
             dueAt: i64,
             reason: text,
+          }),
+        ),
+      }),
+    ),
+  },
+})
+
+/** `lost`: the log no longer has the record. `accepted`: by a share consumer. `finished`: the group is done with it, and does not know why. */
+const RECORD_FATES = ['unknown', 'waiting', 'running', 'finished', 'dead', 'lost', 'accepted'] as const
+
+/** `run`: the one that the record must be; empty: any. */
+export const inspectRecords = binaryMessage({
+  name: 'migration-fates',
+  version: 0,
+  since: QUEUES_SUBSCRIBE,
+  isIdempotent: true,
+  request: { group: text, records: list(struct({ topicId: uuid, partition: i32, offset: i64, run: text })) },
+  response: { results: list(struct({ fate: oneOf(RECORD_FATES), lockedUntil: i64 })) },
+})
+
+/**
+ * To the leader of a topic's schedule: the next repeating jobs and markers of a queue behind the offset `after`. Those up to `storedUpTo` are
+ * deleted, and not sent. `end`: the last offset of the page; -1: there are no more. `hasStatuses`: of unfinished jobs.
+ */
+export const handOverRecords = binaryMessage({
+  name: 'migration-hand-over',
+  version: 0,
+  isIdempotent: true,
+  request: { topicId: uuid, queue: text, after: i64, storedUpTo: i64 },
+  response: {
+    page: optional(
+      struct({
+        end: i64,
+        hasStatuses: bool,
+        records: list(
+          struct({
+            key: bytes,
+            value: bytes.nullable(),
+            headers: list(struct({ name: bytes, value: bytes.nullable() })),
           }),
         ),
       }),

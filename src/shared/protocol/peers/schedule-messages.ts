@@ -5,7 +5,7 @@ import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
 import { RepeatList } from '../rest/schedule-schemas.ts'
-import { MOVE_RESULTS, PUT_RESULTS, SETTLE_RESULTS } from './job-codes.ts'
+import { MOVE_RESULTS, SETTLE_RESULTS } from './job-codes.ts'
 import { binaryMessage, jsonMessage, type ResponseIn } from './message.ts'
 
 const content = bytes.nullable()
@@ -16,7 +16,7 @@ export const showSchedule = binaryMessage({
   name: 'schedule-show',
   version: 0,
   isIdempotent: true,
-  request: { topicId: uuid, id: content, limit: i32 },
+  request: { topicId: uuid, id: content, limit: i32, onlyRecords: bool.tagged(0, 0).omissible() },
   response: {
     schedule: optional(
       struct({
@@ -41,15 +41,11 @@ export const showSchedule = binaryMessage({
         skipping: list(text).tagged(2, 0),
         takenIds: i32.tagged(3, 0),
         isFull: bool.tagged(4, 0),
-        /** Of the id that was asked for, if a marker takes it. -1: none does. 0: until its job is finished. */
-        takenUntil: i64.or(-1).tagged(5, 0),
         paused: i32.tagged(6, 0),
-        /** The counts of its tracked jobs, as JSON. */
+        /** The counts of its queue's jobs, as JSON. */
         tracked: text.or('null').tagged(7, 0),
-        /** Always true. A node of 0.8 changes no jobs in bulk without it. */
-        selectsJobs: bool.tagged(8, 0),
-        /** Of its log; -1: it does not tell. */
-        end: i64.or(-1).tagged(9, 0),
+        /** Those of `count` that are records of the topic, and no jobs of a queue. */
+        delayedRecords: i32.tagged(10, 0),
       }),
     ),
   },
@@ -66,33 +62,6 @@ export const moveScheduledJob = binaryMessage({
 
 export type ShownSchedule = NonNullable<ResponseIn<typeof showSchedule>['schedule']>
 
-/** Stores the jobs whose ids are free. `forMs` -1: until the job is finished. */
-export const putUniqueJobs = binaryMessage({
-  name: 'schedule-put',
-  version: 0,
-  isIdempotent: true,
-  request: {
-    topicId: uuid,
-    queue: text.nullable(),
-    jobs: list(struct({ id: bytes, value: bytes, headers, sendId: text, forMs: i64 })),
-  },
-  response: { results: list(oneOf(PUT_RESULTS)) },
-})
-
-/** Lets dead jobs take their ids again, before they are retried and once more after it. */
-export const retakeIds = binaryMessage({
-  name: 'schedule-retake',
-  version: 0,
-  isIdempotent: true,
-  request: {
-    topicId: uuid,
-    queue: text.nullable(),
-    isReopened: bool,
-    jobs: list(struct({ id: bytes, sendId: text, position: struct({ partition: i32, offset: i64 }) })),
-  },
-  response: { results: list(oneOf(PUT_RESULTS)) },
-})
-
 const Timing = Type.Union([
   Type.Object({ cron: Type.String(), zone: Type.String() }),
   Type.Object({ everyMs: Type.Integer() }),
@@ -102,10 +71,7 @@ const Timing = Type.Union([
 const RepeatResult = Type.Enum(['changed', 'unchanged', 'missing', 'stale', 'noRoom', 'unknown'])
 export type RepeatResult = Static<typeof RepeatResult>
 
-/** `owner`: the queue whose job is meant; empty for the one with the name of the target. Left out: any. */
-const owner = Type.Optional(Type.String())
 const namedRepeat = {
-  owner,
   topicId: Type.String(),
   name: Type.String(),
   version: Type.Optional(Type.Integer()),
@@ -124,7 +90,6 @@ export const changeRepeat = jsonMessage({
         action: Type.Literal('define'),
         timing: Timing,
         overlap: Type.Enum(['skip', 'allow']),
-        queue: Type.Optional(Type.String()),
         value: Content,
         headers: Type.Array(Type.Object({ name: Type.String(), value: Content })),
       }),
@@ -152,7 +117,6 @@ export const listRepeats = jsonMessage({
   request: Type.Object({
     topicId: Type.String(),
     name: Type.Optional(Type.String()),
-    owner,
     after: Type.Integer(),
     limit: Type.Integer(),
   }),
@@ -162,28 +126,16 @@ export const listRepeats = jsonMessage({
 /** `isDone` false: some jobs are left, and it is to be asked again. */
 const Cancelled = Type.Object({
   count: Type.Number(),
-  freedIds: Type.Optional(Type.Number()),
   isDone: Type.Boolean(),
 })
 export type Cancelled = Static<typeof Cancelled>
-/** A leader of release 0.8 responds with {@link Cancelled} only to `counts`. */
-const OfSchedule = Type.Object({ topicId: Type.String(), counts: Type.Literal(true) })
 
-/** Deletes all jobs of a schedule but the repeating ones; its leader then forgets them. Null: not now. */
-export const clearSchedule = jsonMessage({
-  name: 'schedule-clear',
-  version: 0,
-  isIdempotent: true,
-  request: OfSchedule,
-  response: Nullable(Cancelled),
-})
-
-/** Cancels the jobs that wait in a schedule. Taken ids and repeating jobs stay. False: not now. */
+/** Cancels the delayed records of a schedule. False: not now. */
 export const cancelAllJobs = jsonMessage({
   name: 'schedule-cancel-all',
   version: 0,
   isIdempotent: true,
-  request: OfSchedule,
+  request: Type.Object({ topicId: Type.String() }),
   response: Type.Union([Type.Literal(false), Cancelled]),
 })
 

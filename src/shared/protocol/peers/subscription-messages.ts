@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
-import { bytes, i32, i64, list, oneOf, struct, uuid } from '../kafka/fields.ts'
+import { bool, bytes, i32, i64, list, oneOf, optional, struct, uuid } from '../kafka/fields.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
 import { ReplayBody } from '../rest/queue-schemas.ts'
 import type { SubscriptionView } from '../rest/queue-view-schemas.ts'
@@ -67,3 +67,20 @@ export type CursorFacts = Omit<SubscriptionView, 'replaying'> & {
   readonly lost: readonly number[]
   readonly replaying: readonly number[]
 }
+
+/** Asks what the partitions have from the offset `next` on; -1: only where they end. An item is null if the node does not lead its partition. */
+export const inspectEvents = binaryMessage({
+  name: 'subscription-inspect',
+  version: 0,
+  since,
+  isIdempotent: true,
+  request: { partitions: list(struct({ topicId: uuid, partition: i32, next: i64 })) },
+  response: {
+    // `end`: of the committed events. `logEnd`: of all. `ageMs`: of the first that is unread.
+    partitions: list(
+      optional(
+        struct({ start: i64, end: i64, logEnd: i64, unread: i64, ageMs: i64, waitsForTransaction: bool }),
+      ),
+    ),
+  },
+})

@@ -1,6 +1,5 @@
 // Which jobs a purge, a bulk retry or a bulk removal means, and how it counts them.
 
-import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { BulkAction, Purged } from './bulk-schemas.ts'
 import { PHASES_OF, type Phase, type StateFilter } from './job-phases.ts'
 import type { PurgedState } from './purge-schemas.ts'
@@ -27,15 +26,6 @@ export function stateOfPurge(state: PurgedState | undefined): StateFilter {
   return state ?? 'unfinished'
 }
 
-/** Returns those of these phases whose jobs a queue can change all at once. The schedule of a topic with another name is for all who read that topic. */
-export function ownPhasesOf(
-  queue: string,
-  scheduleTopic: string | undefined,
-  phases: readonly Phase[],
-): readonly Phase[] {
-  return scheduleTopic === scheduleNameOf(queue) ? phases : phases.filter(phase => phase !== 'scheduled')
-}
-
 /** Counts what a change without a filter would take. */
 export function previewOf(
   queue: QueueView,
@@ -47,19 +37,11 @@ export function previewOf(
     action === 'retry' ? { dead: cancelledIn(queue) } : (queue.ofStatuses?.nextRuns ?? {})
   const tally: Tally = {}
   let spared = 0
-  for (const phase of ownPhasesOf(queue.name, queue.schedule?.topic, phases)) {
+  for (const phase of phases) {
     tally[phase] = Math.max(0, (counts[phase] ?? 0) - (leftOut[phase] ?? 0))
     spared += leftOut[phase] ?? 0
   }
   if (action !== 'retry' && tally.available !== undefined) tally.available += queue.unread ?? 0
-  if (action !== 'purge') return { tally, spared }
-  if (phases.includes('dead')) {
-    const dead = (counts.dead ?? queue.dying) - (queue.dyingWithoutLeader ?? 0)
-    // A status may outlive its dead letter.
-    tally.dead = Math.max(dead, queue.tracked?.failed ?? 0)
-  } else if (phases.length > 2)
-    // A dead job that cannot get its dead letter lies in the topic, and goes with the unfinished ones.
-    for (const { letterFault, dying } of queue.partitions) if (letterFault !== null) tally.running! += dying
   return { tally, spared }
 }
 

@@ -15,9 +15,7 @@ export const ChangeJobsBody = Type.Object(
     state: StateWord,
     filter: Type.Optional(DeadFilter),
     dryRun: flag('true: counts, and changes nothing'),
-    append: flag(
-      'true: where the record of a dead job is deleted, a retry sends its dead letter as a new job',
-    ),
+    append: flag('it has no effect'),
     after: Type.Optional(Cursor),
   },
   closed,
@@ -56,17 +54,9 @@ export type FlowsTouched = Static<typeof FlowsTouched>
 export type Relative = FlowsTouched['relatives'][number]
 
 const StayingDead = Type.Object(
-  {
-    deleted: count('their records are deleted. `append` sends them'),
-    unusable: count('their records are deleted, and their dead letters cannot be sent'),
-    idTaken: count('they are unique jobs, and other jobs have their ids'),
-    stalled: Nullable(
-      Type.String({ description: 'why the retry has ended before it has met all dead jobs' }),
-    ),
-  },
+  { idTaken: count('they are unique jobs, and other jobs have their ids') },
   { description: 'the dead jobs that this request could not retry' },
 )
-export type StayingDead = Static<typeof StayingDead>
 
 export const ChangedJobs = Type.Object({
   changed: count('the number of jobs that this request has retried or removed'),
@@ -78,10 +68,7 @@ export const ChangedJobs = Type.Object({
   unread: Type.Optional(
     count('events that are no jobs yet. Those that match the filter are skipped, and are in no other count'),
   ),
-  left: Type.Optional(count('how many jobs with a status are still to be looked at')),
-  mayMiscount: flag(
-    'true: a leader has changed since the first request, so the sum of the counts may be off',
-  ),
+  left: Type.Optional(count('how many jobs are still to be looked at')),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),
   next: Nullable(

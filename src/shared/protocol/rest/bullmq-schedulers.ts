@@ -1,15 +1,15 @@
 // How a job scheduler of BullMQ is stored: as a sorted note, and one delayed job. The backend writes them, and nodes list and remove them.
 
+import type { Change } from './job-change-schemas.ts'
+import type { Note } from './job-read-schemas.ts'
+import { NEXT_RUN, STATUS_LIMITS } from './status-limits.ts'
 import type { JobStatus } from './status-schemas.ts'
-import { NEXT_RUN, TRACKED_LIMITS } from './tracked-limits.ts'
-import type { Note } from './tracked-read-schemas.ts'
-import type { Change } from './tracked-schemas.ts'
 
 const NOTE = 'scheduler '
 const DATE_MAX = 8.64e15
 
 /** The id of each of its jobs has the id of the scheduler, and a time. */
-export const SCHEDULER_ID_LENGTH_MAX = TRACKED_LIMITS.idLength - 30
+export const SCHEDULER_ID_LENGTH_MAX = STATUS_LIMITS.idLength - 30
 
 /** The text of its note, as JSON. `fields`: those that BullMQ reads, such as `pattern`, `every` and `ic`, the count of its runs. */
 export type JobScheduler = { readonly next: number; readonly fields: Readonly<Record<string, string>> }

@@ -107,7 +107,7 @@ export type CopiedGroupsAnswer = Static<typeof CopiedGroupsAnswer>
 
 const CAUSES = ['none', 'released', 'rejected', 'lockExpired', 'sessionEnded'] as const
 
-/** A share group in one partition. `storage-node/queues/copied-jobs.ts` explains the jobs. */
+/** A share group in one partition. `storage-node/shares/copied-jobs.ts` explains the jobs. */
 export const CopiedShare = Type.Object({
   topic: Type.String({ maxLength: 249 }),
   partition: Type.Integer({ minimum: 0 }),

@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { closed, Version } from './fields.ts'
+import { closed, Nullable, Version } from './fields.ts'
 
 /** Levels of features: the ones that a node supports, and the one that is in force in the cluster. */
 const Level = Type.Integer({ minimum: 1, maximum: 10_000 })
@@ -10,6 +10,19 @@ const supported = {
 
 export const StorageFeaturesSchema = Type.Object({ features: Type.Array(Type.Object(supported)) })
 
+const OldQueue = Type.Object({
+  name: Type.String(),
+  topic: Nullable(Type.String({ description: 'null: it is not known yet' })),
+  staysShareGroup: Nullable(Type.String({ description: 'why; null: it becomes a queue' })),
+  readers: Type.Array(Type.String(), {
+    description: 'other groups on its topic, which will not see the jobs that are sent to it',
+  }),
+  missingGrants: Type.Array(Type.String(), {
+    description: 'commands that give its users the permissions on its log',
+  }),
+})
+export type OldQueue = Static<typeof OldQueue>
+
 export const FeaturesSchema = Type.Object({
   version: Version,
   features: Type.Array(
@@ -17,6 +30,14 @@ export const FeaturesSchema = Type.Object({
       ...supported,
       finalized: Type.Integer({ description: 'the level in force' }),
     }),
+  ),
+  oldQueues: Type.Optional(
+    Type.Array(OldQueue, {
+      description: 'what this raise does to the queues whose jobs are records of their topics',
+    }),
+  ),
+  migrating: Type.Optional(
+    Type.Array(Type.String(), { description: 'those that the controller has yet to make queues' }),
   ),
 })
 
@@ -30,6 +51,17 @@ export const UpdateFeaturesBody = Type.Object(
       description: 'the new level of each',
     }),
     validateOnly: Type.Optional(Type.Boolean()),
+    migratesQueues: Type.Optional(
+      Type.Boolean({
+        description: 'must be true if a queue of an older release would stop writing its jobs to its topic',
+      }),
+    ),
+    shareGroups: Type.Optional(
+      Type.Array(Type.String({ maxLength: 1_000 }), {
+        maxItems: 10_000,
+        description: 'queues of an older release that are to stay share groups',
+      }),
+    ),
   },
   closed,
 )

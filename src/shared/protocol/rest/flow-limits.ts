@@ -1,7 +1,5 @@
 // The limits of a flow, which libraries and nodes check alike. It stands apart from the schemas, so that a worker loads no schema library.
 
-import { commandLine } from '../../base/command-line.ts'
-
 /** Of the descendants that one call adds. A job can get any number of children in several calls. */
 export const FLOW_LIMITS = { jobs: 20_000, bytes: 16 * 1024 * 1024, levels: 100, queues: 100 } as const
 
@@ -46,9 +44,4 @@ export function flowFault(
 
 export function tooManyQueues(count: number): string {
   return `the descendants of the job would be in ${count} queues; the limit is ${FLOW_LIMITS.queues}`
-}
-
-/** `what` ends with its verb: "flows need". */
-export function needsDirect(queue: string, what: string): string {
-  return `${what} a direct queue, and ${queue} is none. Switch it with: ${commandLine('queue create', [queue], { '--direct': true })}`
 }

@@ -6,8 +6,8 @@ import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
 import { flag, positive, RunId, whole } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
-import { TrackedId } from './status-schemas.ts'
-import { TRACKED_LIMITS } from './tracked-limits.ts'
+import { STATUS_LIMITS } from './status-limits.ts'
+import { JobId } from './status-schemas.ts'
 
 const ChildState = Type.Enum([...CHILD_STATES], {
   description:
@@ -16,13 +16,13 @@ const ChildState = Type.Enum([...CHILD_STATES], {
 
 export const ChildrenBody = Type.Object(
   {
-    id: TrackedId,
+    id: JobId,
     runId: Type.Optional(RunId),
     lock: Type.Optional(whole('of its running attempt')),
     state: Type.Optional(ChildState),
     after: Type.Optional(whole('the `next` of the last response')),
     skip: Type.Optional(whole('with `state`, in the place of `after`: the number of children to pass over')),
-    limit: Type.Optional(positive('left out: 100. Large results end the page early', TRACKED_LIMITS.page)),
+    limit: Type.Optional(positive('left out: 100. Large results end the page early', STATUS_LIMITS.page)),
   },
   closed,
 )
@@ -51,7 +51,7 @@ export const ChildrenPage = Type.Object({
 })
 export type ChildrenPage = Static<typeof ChildrenPage>
 
-const idOrRunId = { id: Type.Optional(TrackedId), runId: Type.Optional(RunId) }
+const idOrRunId = { id: Type.Optional(JobId), runId: Type.Optional(RunId) }
 
 export const FlowQuery = Type.Object({ ...NameQuery.properties, ...idOrRunId }, closed)
 

@@ -2,7 +2,7 @@
 
 import Type, { type TProperties } from 'typebox'
 import { closed } from './fields.ts'
-import { ALL_STATES } from './tracked-limits.ts'
+import { ALL_STATES } from './status-limits.ts'
 
 export const optional = Type.Optional
 export const flag = (description: string) => optional(Type.Boolean({ description }))

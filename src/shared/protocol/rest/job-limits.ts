@@ -23,15 +23,15 @@ export const OUTCOMES_MAX = 500
 
 /** The highest `maxRunning` of a queue. */
 export const [, RUNNING_MAX] = QUEUE_SETTINGS.maxRunning.range
-/** The partition of a job that a direct queue has handed out. It has no record, and its offset only names it. */
+/** The partition of a job that a queue has handed out. It has no record, and its offset only names it. */
 export const NO_PARTITION = -1
-/** With this, a plain write to a direct queue is refused, so that its sender can add the jobs there. */
+/** `dmq-queue` 0.8 first writes a job to its topic, with this preference. That is refused, and it then adds the job to the queue. */
 export const PREFER_DIRECT = 'direct'
 
 /** `dmq explain` names a key with so many jobs behind its first. */
 export const BLOCKED_MIN = 100
 
-/** A direct queue reads no more of its topic while so many of those jobs could run. So the backlog of a topic takes no memory. */
+/** A queue reads no more of its topic while so many of those jobs could run. So the backlog of a topic takes no memory. */
 export const READY_MAX = 1_000
 /** So many more may wait for their keys, so that the events behind those are reached. */
 export const PASSED_MAX = 100_000

@@ -14,13 +14,13 @@ export const WAIT_MS_MAX = 60_000
 export const QueueParams = Type.Object({
   groupId: Type.String({
     minLength: 1,
-    description: 'the name of the queue, which is that of its share group',
+    description: 'the name of the queue',
   }),
 })
 
 const Receipt = text('the receipt that came with the job', 200)
 const Reason = Type.String({ description: 'what went wrong; the first 1,024 characters are kept' })
-const Topic = nonEmpty('the topic that holds the jobs. Left out: the name of the queue', 249)
+const Topic = nonEmpty('it has no effect', 249)
 const Worker = nonEmpty('a name that no other worker has. Left out: the address of the client', 100)
 const many = { maxItems: JOBS_MAX }
 
@@ -35,7 +35,7 @@ const outcomes = {
       {
         ...many,
         description:
-          'the same for tracked jobs, with their results. A child whose result cannot be stored fails, and any other job completes without it',
+          'the same, with results. A child whose result cannot be stored fails, and any other job completes without it',
       },
     ),
   ),
@@ -48,7 +48,7 @@ const outcomes = {
           delayMs: Type.Optional(whole('in place of the backoff', BACKOFF_MS_MAX)),
           counts: flag('false: this attempt is not counted'),
           holdsQueue: flag('true: no worker gets a job of the queue for delayMs'),
-          holdsKey: flag('true: the same for the jobs with its key, in a direct queue'),
+          holdsKey: flag('true: the same for the jobs with its key'),
           reason: Type.Optional(Reason),
         },
         closed,
@@ -59,7 +59,7 @@ const outcomes = {
   reject: Type.Optional(
     Type.Array(Type.Object({ receipt: Receipt, reason: Type.Optional(Reason) }, closed), {
       ...many,
-      description: 'these jobs get a dead letter at once',
+      description: 'these jobs are dead at once',
     }),
   ),
 }
@@ -86,7 +86,7 @@ const lost = Type.Array(Type.String(), {
 const undecided = Type.Optional(
   Type.Array(Type.String(), {
     description:
-      'only with the header `Prefer: partial`: receipts whose partitions have no leader now. Send them again',
+      'only with the header `Prefer: partial`: receipts whose queue has no leader now. Send them again',
   }),
 )
 
@@ -101,13 +101,13 @@ const receiving = {
     Type.Integer({
       minimum: LOCK_MS_MIN,
       maximum: LOCK_MS_MAX,
-      description: 'the lock duration. Left out: share.record.lock.duration.ms of the group',
+      description: 'the lock duration. Left out: that of the queue',
     }),
   ),
   requestId: Type.Optional(
     nonEmpty('a request of this worker with the same id gets the same jobs, while it holds them', 64),
   ),
-  track: flag('true: a job that is not tracked yet becomes so'),
+  track: flag('it has no effect'),
   isRepeat: flag(
     'true: the response to this requestId was lost. The node then waits for leaders that are missing',
   ),
@@ -140,9 +140,9 @@ export const ReceivedJob = Type.Object({
     description: 'names this delivery of the job. Pass it to accept, complete, renew, release or reject',
   }),
   partition: Type.Integer({
-    description: 'the partition of its record; -1: a direct queue has handed it out',
+    description: 'always -1',
   }),
-  offset: Type.Integer({ description: 'the offset of its record' }),
+  offset: Type.Integer({ description: 'with that partition, it names the job' }),
   deliveryCount: Type.Integer({ description: '1 at the first attempt' }),
   lockMs: Type.Integer({ description: 'the lock ends after this time, unless it is renewed' }),
   timestamp: Type.Integer({ description: 'of the record, in epoch milliseconds' }),
@@ -152,10 +152,10 @@ export const ReceivedJob = Type.Object({
   ),
   resultBytesMax: Type.Optional(
     Type.Integer({
-      description: 'a larger result is not stored. Only a tracked job has it, from metadata.version 20 on',
+      description: 'a larger result is not stored',
     }),
   ),
-  status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
+  status: Type.Object(JobStatus.properties, { description: 'all that its queue has stored of it' }),
 })
 export type ReceivedJob = Static<typeof ReceivedJob>
 

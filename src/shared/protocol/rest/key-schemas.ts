@@ -1,4 +1,4 @@
-// The keys of a direct queue: their backlogs, and their own settings.
+// The keys of a queue: their backlogs, and their own settings.
 
 import Type, { type Static } from 'typebox'
 import { KEY_LIMITS } from '../../base/queue-ranges.ts'
@@ -6,7 +6,7 @@ import { closed, Nullable } from './fields.ts'
 import { count, flag, nonEmpty, object, oneOf, positive, text, whole } from './job-fields.ts'
 import { NameQuery } from './named-path.ts'
 import { Base64, recordContent } from './record-schemas.ts'
-import { KEY_STOPS } from './tracked-limits.ts'
+import { KEY_STOPS } from './status-limits.ts'
 
 const limit = (description: string, maximum: number) =>
   Type.Optional(whole(`${description}. 0: no limit`, maximum))

@@ -83,9 +83,7 @@ export const ReasonCounts = Type.Object({
           'without its stack frames, and with words such as <id> in the place of ids, addresses and numbers',
       }),
       count: Type.Integer({ description: 'the number of jobs with this reason' }),
-      lastDiedAt: count(
-        'epoch milliseconds. Of retrying jobs: the last failure, or 0 if none of them is tracked',
-      ),
+      lastDiedAt: count('epoch milliseconds. Of retrying jobs: the last failure'),
     }),
     { description: 'the 1,000 newest, the most frequent first' },
   ),
@@ -118,7 +116,7 @@ export const JobView = Type.Object({
   name: Type.Optional(Nullable(Type.String({ description: 'as it was sent; null: it has none' }))),
   phase: Type.Optional(oneOf(PHASES, 'its state, in the words that fit every job')),
   topic: Type.String({ description: 'the topic of its record' }),
-  partition: Type.Integer({ description: 'the partition of its record; -1: a direct queue has the job' }),
+  partition: Type.Integer({ description: 'always -1' }),
   offset: Type.Integer({ description: 'the offset of its record' }),
   state: oneOf(JOB_STATES, 'as the counts of a queue have them'),
   sentAt: Nullable(count('the timestamp of its record; null: that cannot be read now')),
@@ -173,15 +171,13 @@ export const RedrivePlace = object('how far a redrive has come', {
     description:
       'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
   }),
-  statuses: Type.Optional(
-    text('how far it has come with the jobs that have no dead letter; pass it back unchanged', 100),
-  ),
+  statuses: Type.Optional(text('how far it has come; pass it back unchanged', 1_000)),
 })
 export type RedrivePlace = Static<typeof RedrivePlace>
 
 export const RedriveBody = Type.Object(
   {
-    append: flag('true: where the record of a job is deleted, its dead letter is sent as a new job'),
+    append: flag('it has no effect'),
     filter: Type.Optional(DeadFilter),
     drop: flag('true: the jobs are dropped, and not run again'),
     next: Type.Optional(RedrivePlace),
@@ -189,20 +185,13 @@ export const RedriveBody = Type.Object(
   closed,
 )
 
-export const CoordinatedRedriveBody = Type.Object({
-  ...RedriveBody.properties,
-  letterTopic: Type.String({ description: 'empty: the queue has none' }),
-  topics: Type.Array(Type.String(), { description: 'those for which the caller has the permissions' }),
-})
-export type CoordinatedRedriveBody = Static<typeof CoordinatedRedriveBody>
-
 export const Redriven = Type.Object({
   reopened: count('jobs that are available again'),
-  appended: count('letters that were sent as new jobs'),
+  appended: count('always 0'),
   dropped: Type.Optional(count('jobs that were dropped')),
-  repeated: count('second letters of one death, which were dropped'),
-  deleted: count('letters that stay dead: their records are deleted. `append` sends them'),
-  unusable: count('letters that stay dead: their records are deleted, and they cannot be sent'),
+  repeated: count('always 0'),
+  deleted: count('always 0'),
+  unusable: count('always 0'),
   cancelled: Type.Optional(count('cancelled jobs, which stay dead. Only a retry by its id revives one')),
   idTaken: Type.Optional(count('unique jobs that stay dead: other jobs have their ids')),
   stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),

@@ -1,4 +1,4 @@
-// A tracked job as it is sent, with its descendants.
+// A job as it is sent, with its descendants.
 
 import Type, { type Static } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
@@ -16,10 +16,10 @@ import {
   whole,
 } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
-import { BullmqQueue, JobHeaders, Priority, State, TrackedId } from './status-schemas.ts'
-import { TRACKED_LIMITS as LIMITS } from './tracked-limits.ts'
+import { STATUS_LIMITS as LIMITS } from './status-limits.ts'
+import { BullmqQueue, JobHeaders, JobId, Priority, State } from './status-schemas.ts'
 
-export const lifo = flag('true: it waits ahead of those with its priority. Only a direct queue takes that')
+export const lifo = flag('true: it waits ahead of those with its priority')
 
 export const when = {
   delayMs: optional(whole('it is due after this time', DELAY_MS_MAX)),
@@ -35,7 +35,7 @@ export const Keep = object('which finished jobs of this state stay when this one
 export type Keep = Static<typeof Keep>
 
 const ofNewJob = {
-  id: optional(Type.String({ ...TrackedId, description: 'left out: the next number' })),
+  id: optional(Type.String({ ...JobId, description: 'left out: the next number' })),
   name: optional(text('says what kind of job it is', 1_000)),
   value: recordContent.value,
   key: optional(recordContent.key),
@@ -62,7 +62,7 @@ const ofNewJob = {
   reserves: optional(
     Type.Union([Type.Integer({ minimum: 0, maximum: DELAY_MS_MAX }), Type.Enum(['untilDone', 'no'])], {
       description:
-        'milliseconds: the id is reserved for that long from when the job is due. With that or untilDone, nothing is added while a job of either kind has reserved the id. no: the job frees its id, and replaces a delayed plain job',
+        'milliseconds: the id is reserved for that long from when the job is due. With that or untilDone, nothing is added while a job has reserved the id. no: the job frees its id, and replaces a delayed record',
     }),
   ),
   keepCompleted: optional(Keep),
@@ -101,7 +101,7 @@ export type OwnSettings = Static<typeof OwnSettings>
 
 export const Descendant = object('a job below another', {
   ...ofNewJob,
-  id: TrackedId,
+  id: JobId,
   queue: QueueName,
   under: optional(
     whole('the index of its parent in this list, which comes before it. Left out: it is a child'),
@@ -121,8 +121,7 @@ export const Descendant = object('a job below another', {
 export type Descendant = Static<typeof Descendant>
 
 export const Descendants = Type.Array(Descendant, {
-  description:
-    'its children, and theirs. All their queues must be direct. One without a key gets that of its parent',
+  description: 'its children, and theirs. One without a key gets that of its parent',
 })
 
 export const Add = object(

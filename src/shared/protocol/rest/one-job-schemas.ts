@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox'
 import { closed, described, Nullable } from './fields.ts'
-import { flag, nonEmpty, oneOf, positive, RunId, whole } from './job-fields.ts'
+import { flag, nonEmpty, oneOf, positive, RunId, time, whole } from './job-fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
@@ -19,10 +19,10 @@ const which = {
   partition: Type.Optional(
     Type.Integer({
       minimum: -1,
-      description: 'with offset, in the place of id; -1 for a job of a direct queue',
+      description: 'with offset, in the place of id: that of its event, or the -1 that a worker has got',
     }),
   ),
-  offset: Type.Optional(whole('the offset of its record, with partition')),
+  offset: Type.Optional(whole('with partition')),
   before: Before,
   first: flag(
     'true: of several jobs with the id it takes the first, which is an unfinished one if there is any',
@@ -35,38 +35,25 @@ export const FindJobQuery = Type.Object({ ...NameQuery.properties, ...which }, c
 export type FindJobQuery = Static<typeof FindJobQuery>
 
 export const FoundJob = Type.Object({
-  id: Nullable(Type.String({ description: 'null: its record is not shown' })),
-  runId: Type.Optional(
-    Type.String({ description: 'names this very job. Only one with a status has it, if its id is shown' }),
-  ),
-  name: Type.Optional(
-    Nullable(Type.String({ description: 'as it was sent; null: it has none, or is not shown' })),
-  ),
-  phase: Type.Optional(
-    Type.Enum([...PHASES, 'done'], {
-      description: 'its state. done: it is not tracked, and was accepted, removed or purged',
-    }),
-  ),
+  id: Nullable(Type.String({ description: 'null: the caller may not read it' })),
+  runId: Type.Optional(Type.String({ description: 'names this very job. Left out if its id is not shown' })),
+  name: Nullable(Type.String({ description: 'as it was sent; null: it has none, or is not shown' })),
+  phase: Type.Enum([...PHASES], { description: 'its state' }),
   state: Type.Enum(['scheduled', ...JOB_STATES, 'dead', 'done'], {
-    description: 'the same in older words: waiting is retrying, dying is dead, and done may be completed',
+    description: 'the same in older words: waiting is retrying, and done is completed',
   }),
-  sentAt: Type.Optional(Time('when it was sent; for a dead job without a status, null')),
-  topic: Type.Optional(Type.String({ description: 'of its record, if the queue reads several' })),
-  partition: Nullable(Type.Integer({ description: 'null: it is scheduled' })),
-  offset: Nullable(Type.Integer({ description: 'the offset of its record; null: it is scheduled' })),
-  attempts: Nullable(Type.Integer({ description: 'null: it is done, and they are forgotten' })),
+  sentAt: time('when it was sent'),
+  partition: Nullable(
+    Type.Integer({ description: 'with offset, the position that names it; null: it has none yet' }),
+  ),
+  offset: Nullable(Type.Integer({ description: 'see partition' })),
+  attempts: Type.Integer({ description: 'those that have counted, and the one that runs' }),
   worker: Nullable(Type.String({ description: 'the name of the worker that holds it, if it is running' })),
   runningSince: Time('when its attempt began'),
   dueAt: Time('when it is due, or its backoff ends'),
   diedAt: Time('when its last attempt has failed'),
   reason: Nullable(Type.String({ description: 'how its last attempt ended' })),
-  before: Type.Optional(
-    Type.String({
-      description:
-        'of a job with a dead letter: pass it on to find, retry or remove it without a long search',
-    }),
-  ),
-  status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
+  status: Type.Object(JobStatus.properties, { description: 'all that its queue has stored of it' }),
   record: Nullable(
     Type.Object(ShownRecord.properties, {
       description: 'with up to 1 MiB of its value. It needs READ on the topic that has it',
@@ -78,10 +65,8 @@ export type FoundJob = Static<typeof FoundJob>
 export const FoundJobs = Type.Object({
   jobs: Type.Array(FoundJob, {
     description:
-      'an id may have several. Of those that are done, only the newest is told, and only if there is no other',
+      'an id may have several. Of those that have completed, only the newest is told, and only if there is no other',
   }),
-  searchedBackTo: Time('null: all was searched. Else older records were not'),
-  mayHaveMissed: flag('true: an unfinished or dead job may be among those older records'),
   isIdTaken: Type.Boolean({
     description:
       'true: a unique job with this id would be a duplicate, unless that waits for a job which is finished',
@@ -131,7 +116,7 @@ export const JobPage = Type.Object({
   }),
   next,
   isComplete: Type.Boolean({
-    description: 'false: a partition has no leader, and some of its jobs are missing',
+    description: 'false: the queue is being migrated, and some of its jobs are missing',
   }),
 })
 export type JobPage = Static<typeof JobPage>
@@ -141,11 +126,6 @@ export const OldestJobs = Type.Object({
   isSure: Type.Boolean({
     description: 'false: the queue has too many jobs to look at all, and another may be older',
   }),
-  firstRecords: Type.Array(FoundJob, { description: 'the first unfinished record of up to 32 partitions' }),
-  lineHeads: Type.Array(FoundJob, {
-    description: 'the records behind which the most jobs wait for their key',
-  }),
-  unread: Nullable(Type.String({ description: 'why some records could not be read' })),
 })
 export type OldestJobs = Static<typeof OldestJobs>
 
@@ -173,16 +153,13 @@ export const Outcomes = Type.Object({
       offset: Type.Integer({ description: 'the offset of the job' }),
       outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
         description:
-          'done: it was accepted, removed or purged. unknown: neither a status nor a dead letter tells, and it may have died',
+          'done: it was accepted, removed or purged. unknown: it is no longer kept, and may have died',
       }),
       reason: Nullable(
         Type.String({ description: 'why it is dead. It needs READ on the dead-letter queue' }),
       ),
     }),
     { description: 'in the order of the request' },
-  ),
-  knownSince: Time(
-    'retention has deleted dead letters, so a job that is done may have died if it was sent before this time',
   ),
 })
 export type Outcomes = Static<typeof Outcomes>

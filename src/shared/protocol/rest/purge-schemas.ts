@@ -20,15 +20,3 @@ export const PurgeBody = Type.Object(
   closed,
 )
 export type PurgeBody = Static<typeof PurgeBody>
-
-export const CoordinatedPurgeBody = Type.Object({
-  letterTopic: Type.Optional(
-    Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
-  ),
-  scheduleTopic: Type.Optional(Type.String()),
-  counts: flag('true: the response tells what was dropped'),
-  state: Type.Optional(
-    Type.Enum(['available', 'waiting', 'scheduled', 'running', 'blocked', 'completed', 'dead']),
-  ),
-})
-export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>

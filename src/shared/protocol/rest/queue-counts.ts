@@ -1,13 +1,5 @@
-import type { Phase } from './job-phases.ts'
-import { PHASES } from './job-phases.ts'
 import type { ReasonCounts, Redriven } from './letter-schemas.ts'
-import type {
-  JobCounts,
-  PhaseCounts,
-  QueuePartition,
-  QueueRow,
-  SubscriptionView,
-} from './queue-view-schemas.ts'
+import type { PhaseCounts, QueuePartition, QueueRow, SubscriptionView } from './queue-view-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
@@ -22,24 +14,15 @@ export const NO_COUNTS: PhaseCounts = {
   dead: 0,
 }
 
-/** A sum is not known if one of its parts is not. */
-export function sumOfCounts(...parts: readonly PhaseCounts[]): PhaseCounts {
-  const sumOf = (phase: Phase): number | null =>
-    parts.some(part => part[phase] === null) ? null : parts.reduce((sum, part) => sum + part[phase]!, 0)
-  return Object.fromEntries(PHASES.map(phase => [phase, sumOf(phase)])) as PhaseCounts
-}
-
-/** Counts the jobs that only the leader of a schedule knows of: they have no record in the topic, and no dead letter. */
-export function phasesInSchedule({
+export function phasesOf({
   schedule,
   tracked,
   ofStatuses,
 }: Pick<QueueRow, 'schedule' | 'tracked' | 'ofStatuses'>): PhaseCounts {
-  if (schedule?.count === null) return { ...NO_COUNTS, scheduled: null, completed: null }
+  if (schedule?.count === null) return { ...NO_COUNTS, scheduled: null, completed: null, dead: null }
   const { unsent = 0, completed = 0 } = tracked ?? {}
   const { retrying = 0, dead = 0, direct, flows, keys } = ofStatuses ?? {}
-  // The topic still counts the jobs whose records a direct queue has yet to take in.
-  const ofKeys = Math.min(unsent, keys?.blocked ?? 0)
+  const ofKeys = keys?.blocked ?? 0
   return {
     scheduled: schedule?.count ?? 0,
     available: unsent - ofKeys,
@@ -73,7 +56,7 @@ export function whyStopped({ stoppedBy, fault }: SubscriptionView): string | nul
   return stoppedBy === 'full' ? 'its node has no room for more jobs' : fault
 }
 
-/** Only a direct queue knows whether a key with a long backlog moves. */
+/** A key with a long backlog is not stuck as long as it moves. */
 export function stuckKeyMsOf({ ofStatuses, oldestBlockedMs = 0 }: QueueRow): number {
   return Math.min(oldestBlockedMs, ofStatuses?.keys?.stuckMs ?? oldestBlockedMs)
 }
@@ -99,32 +82,25 @@ export function figuresOf(
   const { unsent = 0, limitedUntil = null } = tracked ?? {}
   const { oldestAvailableMs = 0, direct, keys, lacksDead } = ofStatuses ?? {}
   const { dying = 0, finished = 0, failed = 0 } = direct ?? {}
-  const sum = (name: keyof JobCounts | 'finished' | 'failed' | 'unread'): number =>
+  const sum = (name: 'deleted' | 'unread'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
-  const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
   return {
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     isComplete: partitions.every(({ end }) => end !== null) && lacksDead === undefined,
-    letterFault:
-      partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? direct?.letterFault ?? null,
-    dying: sum('dying') + dying,
+    letterFault: direct?.letterFault ?? null,
+    dying,
     deleted: sum('deleted'),
-    ...(partitions.some(({ unread }) => unread !== undefined) && { unread: sum('unread') }),
-    finished: sum('finished') + finished,
-    failed: sum('failed') + failed,
-    limitedBy:
-      direct?.limitedBy ??
-      partitions.find(one => one.limitedBy === 'hold' || (one.limitedBy && one.available > 0))?.limitedBy ??
-      (limitedUntil !== null && sum('available') + unsent > 0 ? 'rate' : null),
-    heldUntil:
-      partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), direct?.heldUntil ?? 0) || null,
-    // A status does not know that a share consumer runs its job.
-    oldestAvailableMs: Math.max(
-      oldest('oldestAvailableMs'),
-      sum('available') + unsent > 0 ? oldestAvailableMs : 0,
+    ...(partitions.length > 0 && { unread: sum('unread') }),
+    finished,
+    failed,
+    limitedBy: direct?.limitedBy ?? (limitedUntil !== null && unsent > 0 ? 'rate' : null),
+    heldUntil: direct?.heldUntil ?? null,
+    oldestAvailableMs: partitions.reduce(
+      (most, one) => Math.max(most, one.oldestAvailableMs),
+      oldestAvailableMs,
     ),
-    oldestRunningMs: Math.max(oldest('oldestRunningMs'), direct?.oldestRunningMs ?? 0),
-    oldestBlockedMs: Math.max(oldest('oldestBlockedMs'), keys?.oldestBlockedMs ?? 0),
+    oldestRunningMs: direct?.oldestRunningMs ?? 0,
+    oldestBlockedMs: keys?.oldestBlockedMs ?? 0,
   }
 }
 
@@ -177,10 +153,4 @@ export function timingText({ cron, zone, everyMs }: Pick<RepeatView, 'cron' | 'z
   const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 })
   const [unit, ms] = units.find(([, length]) => everyMs % length === 0)!
   return `every ${everyMs / ms}${unit}`
-}
-
-/** Says what to do after a search for one job has ended early. `id` is left out if the job was named by its offset. */
-export function olderRecordsText(id: string | undefined): string {
-  const advice = id === undefined ? 'list the dead jobs to find it' : 'name it by its partition and offset'
-  return `Older records were not searched: ${advice}`
 }

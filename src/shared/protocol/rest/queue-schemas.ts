@@ -12,7 +12,7 @@ const Name = Type.String({ minLength: 1, maxLength: 1_000 })
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
 const From = Type.Union([Type.String({ maxLength: 100 }), Type.Object({ group: Name }, closed)], {
   description:
-    'the first record of a new queue: earliest or latest. A direct queue also takes a time ago such as 7d, a time in ISO 8601, or the committed offsets of a consumer group. Left out: earliest',
+    'the first event of a new queue: earliest, latest, a time ago such as 7d, a time in ISO 8601, or the committed offsets of a consumer group. Left out: earliest',
 })
 
 export const CreateQueueBody = Type.Object(
@@ -26,20 +26,20 @@ export const CreateQueueBody = Type.Object(
     ),
     from: Type.Optional(From),
     ...settingFields('about'),
-    track: flag('true: each job gets a status, at the latest when a worker takes it'),
+    track: flag('it has no effect: every job has a status'),
     direct: Type.Optional(
       Type.Union([Type.Boolean(), Type.Literal('ifNew')], {
         description:
-          "Left out, or ifNew: a new queue is direct, and an existing one stays as it is. true also switches an existing one. false: the jobs of a new queue are records of its topic, which Kafka's consumers see",
+          'it has no effect, and false is refused: the jobs that are sent to a queue never enter its topic',
       }),
     ),
     isBullmq: flag(
-      "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. It has an effect from metadata.version 21 on. With true, a new topic has one partition, and a new queue is refused beside a topic of its name, unless `topic` names it or `direct` is false",
+      "whether it is BullMQ's, unless its config dmq.share.bullmq says so already. Left out: a queue with 100 attempts is. With true, a new topic has one partition, and a new queue is refused beside a topic of its name, unless `topic` names it",
     ),
-    config: Type.Optional(described(Config, 'further configs of the share group, by name')),
+    config: Type.Optional(described(Config, 'further configs of the queue, by name')),
     topicConfig: Type.Optional(described(Config, 'configs of the topic, by name')),
   },
-  { ...closed, description: '`config` has configs of the share group, and `topicConfig` those of the topic' },
+  { ...closed, description: '`config` has configs of the queue, and `topicConfig` those of the topic' },
 )
 export type CreateQueueBody = Static<typeof CreateQueueBody>
 
@@ -49,9 +49,9 @@ export const CreatedQueue = Type.Object({
   letterTopic: Nullable(
     Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
   ),
-  scheduleTopic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
-  isNew: Type.Boolean({ description: 'false: its share group was there already' }),
-  isDirect: flag('false: its jobs are records of its topic'),
+  scheduleTopic: Type.String({ description: 'the topic that holds its jobs' }),
+  isNew: Type.Boolean({ description: 'false: it was there already, as a queue or a share group' }),
+  isDirect: flag('always true'),
   createdTopics: Type.Array(Type.String(), { description: 'the topics that this request has created' }),
   keptLimits: Type.Optional(
     Type.Array(Type.String(), {
@@ -70,10 +70,19 @@ export type CreatedQueue = Static<typeof CreatedQueue>
 
 export const OpenQueueBody = Type.Object({
   version: Version,
-  topic: Type.Optional(Type.String({ description: 'left out: only asks whether there may be such a group' })),
-  from: Type.Optional(Type.Enum(['earliest', 'latest'])),
+  topic: Type.Optional(Type.String({ description: 'left out: only asks whether there may be such a queue' })),
 })
 export type OpenQueueBody = Static<typeof OpenQueueBody>
+export const ShareGroupFacts = Type.Object({
+  topics: Type.Array(Type.String()),
+  members: Type.Array(Type.String()),
+  hasShareConsumers: Type.Boolean({ description: 'it has members, or has had some' }),
+  hasOwnJobs: Type.Boolean({
+    description: 'it has unfinished statuses, unique or repeating jobs of an older release',
+  }),
+})
+export type ShareGroupFacts = Static<typeof ShareGroupFacts>
+
 export const OpenedQueue = Type.Object({ isNew: Type.Boolean(), version: Version })
 
 const Place = (description: string) =>

@@ -3,7 +3,7 @@
 import Type, { type Static } from 'typebox'
 import { described, Nullable } from './fields.ts'
 import { count, flag, oneOf } from './job-fields.ts'
-import { TrackedSummary } from './tracked-read-schemas.ts'
+import { JobSummary } from './job-read-schemas.ts'
 
 export const JOB_STATES = ['available', 'running', 'waiting', 'blocked', 'dying'] as const
 export type JobState = (typeof JOB_STATES)[number]
@@ -73,20 +73,20 @@ export const PhaseCounts = Type.Object(
     running: count('jobs that a worker holds'),
     retrying: count('jobs in a backoff'),
     blocked: count('jobs that wait for their key, or for their children'),
-    completed: Nullable(count('tracked jobs that have succeeded, and are still kept; null: not known now')),
+    completed: Nullable(count('jobs that have succeeded, and are still kept; null: not known now')),
     dead: Nullable(count('jobs whose last attempt has failed; null: not known now')),
   },
-  { description: 'all jobs of the queue by their states, whether they are tracked or not' },
+  { description: 'all jobs of the queue by their states' },
 )
 export type PhaseCounts = Static<typeof PhaseCounts>
 
 const QueueWorker = Type.Object({
   name: Type.String({ description: 'the name of the worker' }),
-  protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
+  protocol: oneOf(['http', 'kafka'], 'always http'),
   running: Type.Integer({ description: '0: it is idle' }),
 })
 
-export const DirectCounts = Type.Object(
+export const DispatchCounts = Type.Object(
   {
     running: count('that the leader of the schedule has locked'),
     oldestRunningMs: count('how long the oldest of those has been running'),
@@ -98,9 +98,9 @@ export const DirectCounts = Type.Object(
     finished: count('jobs that have succeeded'),
     failed: count('attempts that have failed'),
   },
-  { description: 'the jobs that a direct queue has handed out. Left out: it has never been direct' },
+  { description: 'the jobs that the queue has handed out' },
 )
-export type DirectCounts = Static<typeof DirectCounts>
+export type DispatchCounts = Static<typeof DispatchCounts>
 
 export const FlowCounts = Type.Object(
   {
@@ -146,7 +146,7 @@ export const KeyCounts = Type.Object(
       count('under order by key: jobs that wait until the earlier records of the topic are taken in'),
     ),
   },
-  { description: 'left out: the queue is not direct, or its keys make no difference' },
+  { description: 'left out: its keys make no difference' },
 )
 export type KeyCounts = Static<typeof KeyCounts>
 
@@ -171,11 +171,11 @@ export const StatusCounts = Type.Object(
       },
       { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
     ),
-    direct: Type.Optional(DirectCounts),
+    direct: Type.Optional(DispatchCounts),
     flows: Type.Optional(FlowCounts),
     keys: Type.Optional(KeyCounts),
   },
-  { description: 'tracked jobs that only their statuses know of. The other counts include them' },
+  { description: 'further counts of its jobs. Left out: its leader does not answer' },
 )
 export type StatusCounts = Static<typeof StatusCounts>
 
@@ -205,9 +205,11 @@ export const QueueRow = Type.Object({
   phases: PhaseCounts,
   ofStatuses: Type.Optional(StatusCounts),
   subscription: Type.Optional(SubscriptionView),
-  coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
+  coordinator: Type.Integer({
+    description: "the id of the broker that shows it to Kafka's tools as a consumer group",
+  }),
   topics: Type.Array(Type.String(), {
-    description: 'the topics that hold its jobs. For a queue without a topic it is its schedule',
+    description: 'the topic that it reads. For a queue without a topic it is its schedule',
   }),
   isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
   isComplete: Type.Boolean({ description: 'false: a leader does not answer, so there may be more jobs' }),
@@ -217,7 +219,9 @@ export const QueueRow = Type.Object({
     Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
   ),
   letterFault: QueuePartition.properties.letterFault,
-  tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
+  tracked: Type.Optional(
+    described(JobSummary, "its jobs by BullMQ's states. Left out: its leader does not answer"),
+  ),
   dead: Nullable(count('dead jobs that were not redriven yet, but for those in `dying`; null: not known')),
   usualDead: Type.Optional(count('up to this number of dead jobs raise no alert; left out: 0')),
   startable: Type.Optional(
@@ -231,12 +235,15 @@ export const QueueRow = Type.Object({
   schedule: Nullable(
     Type.Object(
       {
-        topic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
+        topic: Type.String({ description: 'the topic that holds its jobs' }),
         count: Nullable(count('jobs that wait for their time; null: its leader does not answer')),
+        delayedRecords: Type.Optional(
+          count('delayed records of its topic, which reach it as events. Left out: none'),
+        ),
         nextDueAt: Nullable(count('epoch milliseconds')),
         lateMs: count('for so long the first job has been due'),
         fault: Nullable(Type.String({ description: 'why due jobs are not delivered' })),
-        refused: count('jobs that the topic of the queue refuses; 100 at most are counted'),
+        refused: count('delayed records that its topic refuses; 100 at most are counted'),
         repeating: Type.Optional(count("repeating jobs, with BullMQ's job schedulers")),
         paused: Type.Optional(count('those of them that are paused')),
         nextRunAt: Type.Optional(Nullable(count('when the next of them is due'))),
@@ -261,7 +268,7 @@ export const QueueView = Type.Object({
         lockMs: Type.Integer({
           description: 'the lock duration: a job is redelivered if its worker is silent this long',
         }),
-        locksMax: Type.Integer({ description: 'the maximum number of locked jobs in one partition' }),
+        locksMax: Type.Integer({ description: 'the maximum number of running jobs, if maxRunning is null' }),
         backoff: Type.String({ description: 'how the retry delay grows: off, fixed or exponential' }),
         backoffMs: Type.Integer({ description: 'the first retry delay' }),
         backoffMaxMs: Type.Integer({ description: 'the maximum retry delay' }),
@@ -296,8 +303,8 @@ export const QueueView = Type.Object({
           ),
         ),
         areLimitsPinned: flag('true: creating the queue again changes none of its limits'),
-        track: flag('true: every job is tracked, at the latest when a worker takes it'),
-        direct: flag('true: the leader of its schedule hands out the jobs'),
+        track: flag('always true'),
+        direct: flag('always true'),
         topic: Type.Optional(Type.Literal(false, { description: 'it reads no topic' })),
         where: Type.Optional(Type.String({ description: 'only the events that match become jobs' })),
         keyBy: Type.Optional(
@@ -312,14 +319,11 @@ export const QueueView = Type.Object({
       { description: 'null: the caller may not see the configs of the group' },
     ),
   ),
-  isCoordinatorFull: Type.Boolean({ description: 'the memory for jobs at the coordinator is used up' }),
-  dyingWithoutLeader: Type.Optional(
-    count('jobs in `dying` whose last lock has ended, and which die when their partition has a leader again'),
-  ),
+  isCoordinatorFull: Type.Boolean({ description: 'always false' }),
   workers: Type.Array(QueueWorker, {
-    description: 'members, and the workers over HTTP that hold jobs or wait for some',
+    description: 'the workers that hold jobs or wait for some',
   }),
-  partitions: Type.Array(QueuePartition, { description: 'its jobs by state in each partition' }),
+  partitions: Type.Array(QueuePartition, { description: 'the unread events in each partition of its topic' }),
 })
 export type QueueView = Static<typeof QueueView>
 

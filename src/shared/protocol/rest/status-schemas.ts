@@ -1,14 +1,14 @@
-// The status of a tracked job.
+// The status of a job.
 
 import Type, { type Static } from 'typebox'
 import { Nullable } from './fields.ts'
 import { Fields, flag, nonEmpty, optional, QueueName, text, time, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
-import { KEY_STOPS, TRACKED_LIMITS as LIMITS, TRACKED_STATES } from './tracked-limits.ts'
+import { KEY_STOPS, STATUS_LIMITS as LIMITS, STATUS_STATES } from './status-limits.ts'
 
-export const TrackedId = nonEmpty('of the job', LIMITS.idLength)
+export const JobId = nonEmpty('of the job', LIMITS.idLength)
 
-export const State = Type.Enum([...TRACKED_STATES], {
+export const State = Type.Enum([...STATUS_STATES], {
   description: 'delayed: also in a backoff. prioritized: it waits, and has a priority',
 })
 
@@ -63,7 +63,7 @@ export const JobStatus = Type.Object({
   position: Nullable(
     Type.Object(
       {
-        partition: Type.Integer({ description: 'of the topic; -1: a direct queue has handed it out' }),
+        partition: Type.Integer({ description: 'of the topic; -1: a queue has handed it out' }),
         offset: whole('in that partition'),
       },
       { description: 'of its last record in the queue; null: it has none now' },
@@ -86,7 +86,7 @@ export const JobStatus = Type.Object({
   logLines: whole('in its log'),
   fields: Fields,
   isCancelled: flag('true: it has failed since its flow was cancelled, and no redrive or bulk retry runs it'),
-  waitsForKey: flag('true: in a direct queue, its key is paused, held or at a limit. Left out: it does not'),
+  waitsForKey: flag('true: its key is paused, held or at a limit. Left out: it does not'),
   keyLimitedBy: optional(
     Type.Enum([...KEY_STOPS], {
       description: 'with waitsForKey: what stops its key. Left out: earlier jobs come first',
@@ -96,7 +96,7 @@ export const JobStatus = Type.Object({
     Type.Object(
       {
         queue: QueueName,
-        id: TrackedId,
+        id: JobId,
         link: Type.String({ description: 'names its place among the children of that job' }),
         bullmqQueue: BullmqQueue,
       },
@@ -116,7 +116,7 @@ export const JobStatus = Type.Object({
         waits: whole('how often its handler has begun to wait for them'),
         failure: optional(
           Type.Object(
-            { queue: QueueName, id: TrackedId, bullmqQueue: BullmqQueue },
+            { queue: QueueName, id: JobId, bullmqQueue: BullmqQueue },
             { description: 'the child for which its next attempt is to fail' },
           ),
         ),

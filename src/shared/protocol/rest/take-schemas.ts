@@ -1,11 +1,11 @@
-// How a worker asks for the jobs of a direct queue, and what it gets.
+// How a worker asks for the jobs of a queue, and what it gets.
 
 import Type, { type Static } from 'typebox'
 import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { nonEmpty, object, optional, text, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
+import { STATUS_LIMITS as LIMITS, WINDOW_NOTES } from './status-limits.ts'
 import { JobStatus } from './status-schemas.ts'
-import { TRACKED_LIMITS as LIMITS, WINDOW_NOTES } from './tracked-limits.ts'
 
 export const RateWindow = object(
   `with track: the maximum number of jobs that begin in a window of time, among the workers that give this. The note ${WINDOW_NOTES.rule} goes before it, as the same JSON. The note ${WINDOW_NOTES.count} has the count of the open window`,
@@ -17,7 +17,7 @@ export const RateWindow = object(
 export type RateWindow = Static<typeof RateWindow>
 
 export const Take = object(
-  'locks the next jobs of a direct queue, when the other changes are made. It does not wait. One in each request',
+  'locks the next jobs of a queue, when the other changes are made. It does not wait. One in each request',
   {
     worker: nonEmpty('a name that no other worker has', 100),
     request: text('a repeat with this id gets the same jobs', 64),
@@ -44,6 +44,6 @@ export const Taken = Type.Object(
     heldMs: whole('jobs wait, and the window is full for this long'),
     resultBytesMax: whole('with a larger result a job fails'),
   },
-  { description: 'for `take`. Left out: the queue is not direct' },
+  { description: 'for `take`' },
 )
 export type Taken = Static<typeof Taken>

@@ -46,7 +46,7 @@ type Purgeable = {
   readonly scheduleTopic: string | null
 }
 
-/** The purge of any state but `dead` removes tracked jobs from the schedule, also one that leaves the scheduled jobs. */
+/** The purge of any state but `dead` removes jobs from the schedule, also one that leaves the scheduled jobs. */
 export function needsOfPurge(
   access: Access,
   { topics, letterTopic, scheduleTopic }: Purgeable,

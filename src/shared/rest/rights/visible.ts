@@ -6,8 +6,8 @@
 import { scheduleNameOf } from '../../base/schedule-name.ts'
 import type { Relative } from '../../protocol/rest/bulk-schemas.ts'
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
-import { olderCountsOf, phasesOfRecords } from '../../protocol/rest/older-words.ts'
-import { figuresOf, NO_COUNTS, phasesInSchedule, sumOfCounts } from '../../protocol/rest/queue-counts.ts'
+import { olderCountsOf } from '../../protocol/rest/older-words.ts'
+import { figuresOf, NO_COUNTS } from '../../protocol/rest/queue-counts.ts'
 import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
@@ -93,11 +93,11 @@ export function visibleRelatives(access: Access, all: readonly Relative[]): Rela
 export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const partitions = visibleTopics(access, queue.partitions)
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
-  const { dead } = queue.phases
-  const phases = { ...sumOfCounts(phasesOfRecords(partitions), phasesInSchedule(queue)), dead }
+  const phases = queue.phases
   // The jobs in its own log belong to no partition, so their figures go with the last visible one.
   const figures = {
     ...figuresOf(partitions, queue),
+    isComplete: queue.isComplete,
     ...(partitions.length === 0 && { topics: queue.topics }),
   }
   return visibleQueueRow(access, { ...queue, ...figures, phases, partitions, settings })

@@ -1,6 +1,8 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { awaitsMigration, whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { decompressed } from '../../../shared/protocol/kafka/compression.ts'
@@ -12,23 +14,23 @@ import {
   type KeyAndValue,
   recordsOneByOne,
 } from '../../../shared/protocol/kafka/records.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import {
   deliveredForm,
   dueOf,
   headerIn,
   INDEX_ID,
-  isTrackedKey,
+  isJobKey,
   RESERVED_ID,
-  SCHEDULE_HEADERS,
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { giveUpIds } from '../../delivery/job-store/changes/scheduled-ids.ts'
-import { RECORD_OVERHEAD } from '../../delivery/schedule/batch-rules.ts'
-import { idHash } from '../../delivery/schedule/id-hash.ts'
-import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
-import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
-import type { Entry } from '../../delivery/schedule/schedule-leader.ts'
-import { HEADERS_MAX } from '../../delivery/shares/opened-batch.ts'
+import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
+import { RECORD_OVERHEAD } from '../../jobs/log/batch-rules.ts'
+import { idHash } from '../../jobs/log/id-hash.ts'
+import { isRepeatKey } from '../../jobs/log/own-records.ts'
+import { isBatchKey } from '../../jobs/log/pending-batches.ts'
+import type { Entry } from '../../jobs/log/schedule-leader.ts'
+import { giveUpIds } from '../../jobs/store/changes/scheduled-ids.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
@@ -61,7 +63,7 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
       record.key.equals(INDEX_ID) ||
       isRepeatKey(record.key) ||
       isBatchKey(record.key) ||
-      isTrackedKey(record.key)
+      isJobKey(record.key)
     )
       return invalid('this key is reserved for the scheduler; choose another id')
     if (record.value === null) return null
@@ -86,7 +88,7 @@ export async function withJobs(
   admitting: Admitted | BatchFault | Promise<Admitted | BatchFault>,
   judge: JobJudge,
   held: LocalPartition,
-  schedules: KafkaContext['schedules'],
+  { broker, schedules }: Pick<KafkaContext, 'broker' | 'schedules'>,
 ): Promise<Admitted | BatchFault> {
   const admitted = await admitting
   if ('errorCode' in admitted) return admitted
@@ -125,6 +127,16 @@ export async function withJobs(
   }
 
   const isNew = ({ id, due }: Entry): boolean => due !== null && schedule.find(id) === undefined
+  // A cancel must reach the jobs of the queue too.
+  if (schedule.statuses.table.size > 0 && (await led.migrated()) === null) {
+    const { image } = broker.clusterView
+    const { targetName } = schedule
+    if (hasSubscription(image, targetName) || awaitsMigration(image, targetName))
+      return {
+        errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
+        message: whyNoQueue(image, targetName)?.message ?? `the queue ${targetName} is being migrated`,
+      }
+  }
   const newIds = entries.length > schedules.capacityOf(schedule) ? entries.filter(isNew).length : 0
   if (newIds > 0) await schedules.freeCapacity(schedule, newIds)
   if (newIds > schedules.capacityOf(schedule))
@@ -134,8 +146,8 @@ export async function withJobs(
     }
   const onAppend = (baseOffset: number): Promise<boolean> | null => {
     schedule.appended(baseOffset, entries)
-    // Not earlier: a batch that is refused replaces nothing, and a tracked job that is added until now must not be missed.
-    const store = led.trackedIfAny?.store
+    // Not earlier: a batch that is refused replaces nothing, and a job that is added until now must not be missed.
+    const store = led.queue?.store
     return store === undefined ? null : giveUpIds(store, idsIn(batch), baseOffset)
   }
   return { ...admitted, onAppend }

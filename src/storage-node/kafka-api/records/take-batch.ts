@@ -111,7 +111,7 @@ export function judge(
   const admitted = admitBatch(records, { limits, config, turn: request.turn, clock: broker.clock })
   const validated = validatesSchemas ? withKnownSchemas(admitted, topic, registry, broker.clock) : admitted
   const jobJudge = jobJudgeOf(image, topic, brokerId)
-  return jobJudge === null ? validated : withJobs(validated, jobJudge, led.held, schedules)
+  return jobJudge === null ? validated : withJobs(validated, jobJudge, led.held, { broker, schedules })
 }
 
 /** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */

@@ -6,8 +6,8 @@ import {
   type shareAcknowledge,
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
-import { SharePartitionLeader } from '../../delivery/shares/share-partition-leader.ts'
-import { acknowledgeRanges, type Outcome } from '../../queues/acknowledgements.ts'
+import { SharePartitionLeader } from '../../share-groups/share-partition-leader.ts'
+import { acknowledgeRanges, type Outcome } from '../../shares/acknowledgements.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { NOT_LEADER, type SessionRequest, shareAt } from './session-request.ts'
 

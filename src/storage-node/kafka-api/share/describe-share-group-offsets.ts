@@ -1,5 +1,7 @@
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { ApiError, RequestOf, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { READ_COMMITTED, READ_UNCOMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { LATEST, listOffsets } from '../../../shared/protocol/kafka/apis/list-offsets.ts'
@@ -10,7 +12,7 @@ import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { KeptShare, KeptShareGroup } from '../../coordinators/groups/share/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
 import { joined, partitionsOf } from '../../groups/consumer/partitions.ts'
-import { copiedJobsOf } from '../../queues/copied-jobs.ts'
+import { copiedJobsOf } from '../../shares/copied-jobs.ts'
 import { DONE } from '../admin/controller-change.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
@@ -61,10 +63,14 @@ async function described(
   if (typeof shard === 'string') return failed(shareRefusal(shard))
 
   const group = shard.shares.group(groupId)
-  const subscribed = group === undefined ? null : await subscribedOffsets(context, groupId)
+  // A queue that has been a share group may not have taken all its records over, and a backup must have those.
+  const subscribed =
+    group === undefined || (wantsJobs && group.shares.size > 0)
+      ? null
+      : await subscribedOffsets(context, groupId)
   const own =
     subscribed === null
-      ? topicsOf(context, group)
+      ? topicsOf(context, group, wantsJobs)
       : [{ topicName: subscribed.topic.name, partitions: [...subscribed.topic.rows.keys()] }]
   const ends = version < LAG_FROM || group === undefined ? null : await endsOf(context, groupId, own)
   const wanted = topics ?? own.filter(({ topicName }) => access.sees(onTopic('DESCRIBE', topicName)))
@@ -115,8 +121,15 @@ function offsetAt(next: number | undefined, end: number | undefined): typeof sha
 }
 
 /** Returns the partitions in which a group has a state, or is about to get one. */
-function topicsOf({ groups: { topics } }: KafkaContext, group: KeptShareGroup | undefined): WantedTopic[] {
+function topicsOf(
+  { groups: { topics }, broker }: KafkaContext,
+  group: KeptShareGroup | undefined,
+  isForCopy: boolean,
+): WantedTopic[] {
   if (group === undefined) return []
+  // A copy takes a queue along with a topic, and this one has only its log.
+  if (isForCopy && group.shares.size === 0 && hasSubscription(broker.clusterView.image, group.id))
+    return [{ topicName: scheduleNameOf(group.id), partitions: [0] }]
   const begun = partitionsOf(Array.from(group.shares.values(), ({ key }) => [key.topicId, [key.partition]]))
   const all = group.members.keys().reduce((some, id) => joined(some, group.assignmentOf(id, topics)), begun)
   return [...all].flatMap(([topicId, partitions]) => {

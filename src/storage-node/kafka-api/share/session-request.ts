@@ -4,8 +4,8 @@ import { NO_LEADER } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
-import type { Delivery, NoShare } from '../../delivery/shares/delivery.ts'
-import type { SharePartitionLeader } from '../../delivery/shares/share-partition-leader.ts'
+import type { NoShare, ShareLeaders } from '../../share-groups/share-leaders.ts'
+import type { SharePartitionLeader } from '../../share-groups/share-partition-leader.ts'
 import { refusal } from '../admin/controller-change.ts'
 import type { KafkaCall } from '../handler.ts'
 import { LeaderHints } from '../records/leader-hints.ts'
@@ -15,7 +15,7 @@ import type { ShareSession } from './share-sessions.ts'
 
 /** What ShareFetch and ShareAcknowledge work with, once their session is found. */
 export type SessionRequest = {
-  readonly delivery: Delivery
+  readonly delivery: ShareLeaders
   readonly session: ShareSession
   readonly call: KafkaCall
 }
@@ -43,7 +43,7 @@ export function partitionFault(
   return topic.rows[partition] === undefined ? NO_PARTITION : null
 }
 
-/** {@link Delivery.share}, for a caller with its rights. */
+/** {@link ShareLeaders.share}, for a caller with its rights. */
 export async function shareAt(
   request: SessionRequest,
   place: TopicIdPartition,

@@ -1,5 +1,5 @@
 import type { Image } from '../../../shared/metadata/image.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { refusal } from '../admin/controller-change.ts'
 
@@ -16,11 +16,11 @@ export function idsFault(groupId: string | null, memberId: string | null): ApiEr
   )
 }
 
-/** Null: share consumers may have the jobs of this group. */
-export function directFault({ cluster }: Image, groupId: string): ApiError | null {
-  if (!shareRulesOf(cluster, groupId).isDirect) return null
+/** Null: share consumers may join a group of this name. */
+export function queueFault(image: Image, groupId: string): ApiError | null {
+  if (!hasSubscription(image, groupId)) return null
   return refusal(
     'INVALID_REQUEST',
-    `${groupId} is a direct queue, whose jobs only workers over HTTP can get. Choose another group id`,
+    `${groupId} is a queue, whose jobs only its workers can get. To read its topic, choose another group id`,
   )
 }

@@ -18,7 +18,7 @@ import { lacking } from '../rights.ts'
 import { type Applied, applyAcknowledgements, hasAcknowledgements, outcomeOf } from './acknowledging.ts'
 import { JobFetch } from './job-fetch.ts'
 import { PartitionAnswers, type SessionRequest } from './session-request.ts'
-import { directFault, idsFault } from './share-faults.ts'
+import { idsFault, queueFault } from './share-faults.ts'
 import type { ShareSession } from './share-sessions.ts'
 
 type Request = RequestOf<typeof shareFetch>
@@ -39,7 +39,7 @@ export const handleShareFetch = handler(
       faultOf(asked) ??
       (asked.shareSessionEpoch === CLOSES_SESSION
         ? null
-        : directFault(broker.clusterView.image, asked.groupId!)) ??
+        : queueFault(broker.clusterView.image, asked.groupId!)) ??
       sessionOf(context, asked, call)
     const answer: Response | ApiError =
       'errorCode' in session ? session : await serve(context, { delivery, session, call }, asked)

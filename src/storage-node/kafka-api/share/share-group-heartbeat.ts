@@ -8,7 +8,7 @@ import { JOINING, LEAVING } from '../../groups/share/share-group.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { TOPICS_MAX } from '../groups/consumer-group-heartbeat.ts'
 import { handler } from '../handler.ts'
-import { directFault, idsFault } from './share-faults.ts'
+import { idsFault, queueFault } from './share-faults.ts'
 import { shareRefusal } from './share-refusal.ts'
 
 /** ShareGroupHeartbeat, version 1. Unlike in Kafka, a member has its partitions in the first answer, and shares them with all others. */
@@ -26,7 +26,7 @@ export const handleShareGroupHeartbeat = handler(
     const fault =
       idsFault(groupId, memberId) ??
       faultOf(request) ??
-      (memberEpoch === LEAVING ? null : directFault(broker.clusterView.image, groupId))
+      (memberEpoch === LEAVING ? null : queueFault(broker.clusterView.image, groupId))
     if (fault !== null) return refused(fault)
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return refused(shareRefusal(shard))

@@ -5,8 +5,8 @@ import { INT32_MAX } from '../../../shared/metadata/config-rule.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { CLOSES_SESSION } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
-import type { Delivery } from '../../delivery/shares/delivery.ts'
-import type { Consumer } from '../../queues/job.ts'
+import type { ShareLeaders } from '../../share-groups/share-leaders.ts'
+import type { Consumer } from '../../shares/job.ts'
 import { refusal } from '../admin/controller-change.ts'
 
 /** What one member fetches at this broker. */
@@ -44,7 +44,7 @@ export class ShareSession {
 
 /** The share sessions at this broker. Epoch 0 opens one, each request counts it up, and -1 or the end of its connection closes it. */
 export class ShareSessions {
-  readonly #delivery: Delivery
+  readonly #delivery: ShareLeaders
   readonly #partitionsMax: number
   readonly #sessions = new Map<string, ShareSession>()
   readonly #ofClients = new WeakMap<Client, Set<ShareSession>>()
@@ -52,7 +52,7 @@ export class ShareSessions {
   #calls = 0
 
   /** `partitionsMax`: of all sessions together. */
-  constructor(delivery: Delivery, partitionsMax: number) {
+  constructor(delivery: ShareLeaders, partitionsMax: number) {
     this.#delivery = delivery
     this.#partitionsMax = partitionsMax
   }

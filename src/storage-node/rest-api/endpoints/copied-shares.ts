@@ -6,8 +6,8 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { ShareReset } from '../../coordinators/groups/share/share-groups.ts'
-import { rangeOf } from '../../queues/copied-jobs.ts'
-import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
+import { rangeOf } from '../../shares/copied-jobs.ts'
+import { UNFINISHED_MAX } from '../../shares/share-partition.ts'
 import { storageEndpoint } from '../context.ts'
 
 /** A topic that is being copied delivers nothing. So the state that is replaced here can never be ahead of the source's. */

@@ -17,7 +17,7 @@ import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { managesAllQueues, requireAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { mayHaveFlows } from '../../delivery/schedule/tracked-keys.ts'
+import { mayHaveFlows } from '../../jobs/log/job-keys.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { awaitQuota } from './quota.ts'
 

@@ -1,24 +1,22 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import { onStatuses } from '../../../shared/protocol/rest/change-needs.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
-import { unknownJob } from '../../delivery/job-store/changes/steps.ts'
-import { errorOf, served, statusesNotServed } from '../../jobs/faults.ts'
-import { flowTreeOf } from '../../jobs/flow-tree.ts'
-import { onlyJobOf } from '../../jobs/only-job.ts'
-import { dropLeftLetters, QueueJobs } from '../../jobs/queue-jobs.ts'
+import { unknownJob } from '../../jobs/store/changes/steps.ts'
+import { errorOf, served } from '../../jobs/views/faults.ts'
+import { flowTreeOf } from '../../jobs/views/flow-tree.ts'
+import { QueueJobs } from '../../jobs/views/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
 import { storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
-import { requireStatuses } from '../queues/tracked-queue.ts'
+import { requireLog } from '../queues/queue-log.ts'
 import { nameLeader } from './leader-hint.ts'
 
 function scheduleOfFlows(context: StorageContext, queue: string): Topic {
-  const schedule = requireStatuses(context, queue)
+  const schedule = requireLog(context, queue)
   return schedule
 }
 
@@ -32,8 +30,8 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
   const { params, body, caller } = call
   if (body.skip !== undefined && (body.state === undefined || body.after !== undefined))
     throw new DmqError('INVALID_REQUEST', 'give skip with a state, and without after')
-  const schedule = requireStatuses(context, params.groupId)
-  const page = await served(schedule, context.jobs.tracked.ask('children', schedule, { body }))
+  const schedule = requireLog(context, params.groupId)
+  const page = await served(schedule, context.jobs.leaders.ask('children', schedule, { body }))
   if (page === 'unknownJob') throw errorOf(unknownJob(body.id).error!)
   if (page === 'lockLost')
     throw new DmqError(
@@ -59,23 +57,14 @@ export const handleShowFlow = storageEndpoint(routes.showFlowAtStorage, async (c
 
 export const handleCancelFlow = storageEndpoint(routes.cancelFlowAtStorage, async (context, call) => {
   const queue = groupIn(call)
-  const schedule = scheduleOfFlows(context, queue)
+  scheduleOfFlows(context, queue)
   const reach = reachOf(context, call.caller)
   const name = nameIn(call.body)
-  const jobs = await QueueJobs.open(context, queue)
-  const { status } = onlyJobOf(await jobs.find({ ...name, first: call.body.first === true }), name, queue).job
-  if (status === undefined) return { isChanged: false }
-  const changes = [{ cancel: { id: status.id, runId: status.runId! } }]
-  const changed = await context.jobs.tracked.change(
-    schedule,
-    queue,
-    { changes },
-    true,
-    Array.isArray(reach) ? { reach } : {},
-  )
-  if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  const jobs = new QueueJobs(context, queue)
+  const { status } = await jobs.findOne({ ...name, first: call.body.first === true })
+  const body = { changes: [{ cancel: { id: status.id, runId: status.runId! } }] }
+  const changed = await jobs.ask('change', { body, ...(Array.isArray(reach) && { reach }) }, 'COMMIT_TIMEOUT')
   const { error, count } = changed.results[0]!
   if (error !== undefined) throw errorOf(error)
-  if (changed.leftLetters !== undefined) await dropLeftLetters(context, queue, changed.leftLetters)
   return { isChanged: count! > 0 }
 })

@@ -1,38 +1,36 @@
-// The jobs of a queue by their states, whether they are tracked or not.
+// The jobs of a queue by their states.
 
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
-import type { Found } from '../../jobs/source.ts'
+import { jobTestOf } from '../../jobs/store/job-filter.ts'
+import { listJobs } from '../../jobs/views/lists.ts'
+import { oldestJobOf } from '../../jobs/views/oldest-job.ts'
+import { QueueJobs } from '../../jobs/views/queue-jobs.ts'
 import { storageEndpoint } from '../context.ts'
-import { listedJob, openToList, requireSearch } from '../queues/job-rights.ts'
+import { listedJob, requireSearch, visiblePhases } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 
 export const handleSearchJobs = storageEndpoint(routes.searchJobsAtStorage, async (context, call) => {
   const { query, caller } = call
-  const queue = await openToList(context, call)
-  const phases = PHASES_OF[query.state ?? 'all']
+  const queue = new QueueJobs(context, groupIn(call))
+  const phases = visiblePhases(context, caller, queue, PHASES_OF[query.state ?? 'all'])
   const filter = jobTestOf(query)
-  if (filter !== null || query.needsContent === true) requireSearch(context, caller, queue.topics, phases)
-  const { jobs, ...page } = await queue.list({
+  if (filter !== null || query.needsContent === true)
+    requireSearch(context, caller, queue, phases.length > 0 ? phases : PHASES_OF[query.state ?? 'all'])
+  const { jobs, ...page } = await listJobs(queue, {
     phases,
     filter,
     after: query.after,
     limit: query.limit ?? LIMIT,
   })
-  return { ...page, jobs: jobs.map(found => listedJob(context, caller, queue.topics, found)) }
+  return { ...page, jobs: jobs.map(({ job }) => listedJob(context, caller, queue, job)) }
 })
 
 export const handleShowOldestJobs = storageEndpoint(routes.showOldestJobsAtStorage, async (context, call) => {
-  const queue = await openToList(context, call)
-  const { oldest, firstRecords, lineHeads, ...rest } = await queue.oldest()
-  const shown = (found: Found): FoundJob => listedJob(context, call.caller, queue.topics, found)
-  return {
-    ...rest,
-    oldest: oldest && shown(oldest),
-    firstRecords: firstRecords.map(shown),
-    lineHeads: lineHeads.map(shown),
-  }
+  const queue = new QueueJobs(context, groupIn(call))
+  const isHidden = visiblePhases(context, call.caller, queue, ['available']).length === 0
+  const { oldest, isSure } = isHidden ? { oldest: null, isSure: false } : await oldestJobOf(queue)
+  return { oldest: oldest && listedJob(context, call.caller, queue, oldest), isSure }
 })

@@ -3,28 +3,17 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import { LIMIT_CONFIGS } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import type { Topic } from '../../../shared/metadata/topic.ts'
-import { needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
 import type { KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
-import { statusesNotServed } from '../../jobs/faults.ts'
-import { type StorageContext, storageEndpoint } from '../context.ts'
+import { statusesNotServed } from '../../jobs/views/faults.ts'
+import { storageEndpoint } from '../context.ts'
 import { requireRights } from '../queues/acknowledge.ts'
-import { requireStatuses } from '../queues/tracked-queue.ts'
+import { requireLog } from '../queues/queue-log.ts'
 
 const SEARCH_MS = 5_000
-
-/** `what` ends with its verb. */
-function requireDirect(context: StorageContext, queue: string, what: string): Topic {
-  requireStatuses(context, queue)
-  const schedule = directScheduleOf(context.node.image, queue)
-  if (schedule === null) throw new DmqError('INVALID_REQUEST', needsDirect(queue, what))
-  return schedule
-}
 
 /** For an operator who may not read the schedule: the reason of a failure may quote its job. */
 function withoutReason({ lastFailure: _, heldBy: __, ...view }: KeyView): KeyView {
@@ -33,19 +22,19 @@ function withoutReason({ lastFailure: _, heldBy: __, ...view }: KeyView): KeyVie
 
 export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (context, call) => {
   const { caller } = call
-  const schedule = requireDirect(context, groupIn(call), 'counts by key need')
+  const schedule = requireLog(context, groupIn(call))
   const { name: _, ...asked } = call.query
   const access = context.security.accessOf(caller)
   const reading = onTopic('READ', schedule.name)
   if (asked.search !== undefined) requireRights(context, caller, [reading])
   const end = context.clock.monotonic() + SEARCH_MS
-  let list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
+  let list = await context.jobs.leaders.ask('listKeys', schedule, { asked })
   for (
     let left = Number.POSITIVE_INFINITY;
     list !== UNKNOWN && (list.unsearched ?? left) < left && context.clock.monotonic() < end;
   ) {
     left = list.unsearched!
-    list = await context.jobs.tracked.ask('listKeys', schedule, { asked })
+    list = await context.jobs.leaders.ask('listKeys', schedule, { asked })
   }
   if (list === UNKNOWN) throw statusesNotServed(schedule)
   if (access.sees(reading)) return list
@@ -56,7 +45,7 @@ export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (c
 export const handleSetKey = storageEndpoint(routes.setKeyAtStorage, async (context, call) => {
   const { body } = call
   const queue = groupIn(call)
-  const schedule = requireDirect(context, queue, 'the settings of one key need')
+  const schedule = requireLog(context, queue)
   const rate = checkOwnConfig('group', LIMIT_CONFIGS.ratePerKey, body.rate ?? '', undefined, undefined)
   if ('fault' in rate)
     throw new DmqError('INVALID_REQUEST', rate.fault.replace(LIMIT_CONFIGS.ratePerKey, 'rate'))
@@ -66,7 +55,7 @@ export const handleSetKey = storageEndpoint(routes.setKeyAtStorage, async (conte
       `maxRunning is ${body.maxRunning}, and order by key runs one job of a key at a time. Leave it out`,
     )
   const checked = body.rate === undefined ? body : { ...body, rate: rate.value ?? '' }
-  const view = await context.jobs.tracked.ask('setKey', schedule, { body: checked })
+  const view = await context.jobs.leaders.ask('setKey', schedule, { body: checked })
   if (view === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
   const isIgnored = (body.weight ?? 1) !== 1 && !shareRulesOf(context.node.image.cluster, queue).isFair
   const warning = `the weight is stored, and has no effect until the queue is fair: ${commandLine('queue create', [queue], { '--fair': true })}`

@@ -1,39 +1,35 @@
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
-import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { ChangedJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import type { JobAction } from '../../delivery/workers/leaders.ts'
-import { lettersKnownSince } from '../../jobs/job-outcomes.ts'
-import { onlyTopicOf } from '../../jobs/source.ts'
+import { outcomesOf } from '../../jobs/views/job-outcomes.ts'
+import type { JobAction } from '../../jobs/views/queue-jobs.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { reachOf } from '../queues/flow-checks.ts'
 import { openToChange, openToHandle, visibleJob } from '../queues/job-rights.ts'
 
 export const handleFindJob = storageEndpoint(routes.findJobAtStorage, async (context, call) => {
-  const queue = await openToHandle(context, call)
-  const { all, ...lookup } = await queue.find(call.query)
-  return { jobs: all.map(found => visibleJob(context, call.caller, queue.topics, found)), ...lookup }
+  const queue = openToHandle(context, call)
+  const jobs = (await queue.find(call.query)).map(job => visibleJob(context, call.caller, queue, job))
+  const { id } = call.query
+  const until = id === undefined ? -1 : await queue.ask('takenUntil', { id })
+  return { jobs, isIdTaken: until >= 0, takenUntil: until > 0 ? until : null }
 })
 
 export const handleShowOutcomes = storageEndpoint(routes.showOutcomesAtStorage, async (context, call) => {
   const { query, caller } = call
-  const queue = await openToHandle(context, call)
-  const { topics } = queue
+  const queue = openToHandle(context, call)
   const positions = query.jobs.split(',').map(text => {
     const [partition, offset] = text.split(':').map(Number) as [number, number]
     return { partition, offset }
   })
-  const jobs = await queue.outcomes(positions, query.since ?? 0)
-  const knownSince = await lettersKnownSince(context, topics.isDirect ? null : topics.letters)
-  const read = onTopic('READ', topics.letters?.name ?? '')
-  if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }
-  if (!context.security.accessOf(caller).sees(read))
-    return { jobs: jobs.map(job => ({ ...job, reason: null })), knownSince }
-  context.security.audit.used(caller, read)
-  return { jobs, knownSince }
+  const jobs = await outcomesOf(queue, positions)
+  const read = onTopic('READ', queue.rules.letterTopic ?? '')
+  const seesReasons = context.security.accessOf(caller).sees(read)
+  if (seesReasons && jobs.some(({ reason }) => reason !== null)) context.security.audit.used(caller, read)
+  return { jobs: seesReasons ? jobs : jobs.map(job => ({ ...job, reason: null })) }
 })
 
 export const handleRetryJob = storageEndpoint(routes.retryJobAtStorage, (context, call) =>
@@ -49,19 +45,11 @@ async function act(
   action: JobAction,
 ): Promise<ChangedJob> {
   const { body, caller } = call
-  const queue = await openToChange(context, call)
+  const queue = openToChange(context, call)
   const access = context.security.accessOf(caller)
-  const { found, isChanged } = await queue.act(
-    body,
-    action,
-    ({ job: { phase } }) => {
-      const owner = hasSubscription(context.node.image, queue.topics.queue)
-        ? queue.topics.queue
-        : onlyTopicOf(queue.topics).name
-      if (phase === 'scheduled' || phase === 'completed')
-        requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(owner))])
-    },
-    () => reachOf(context, caller),
-  )
-  return { job: visibleJob(context, caller, queue.topics, found), isChanged }
+  const job = await queue.findOne(body)
+  if (job.phase === 'scheduled' || job.phase === 'completed')
+    requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(queue.name))])
+  const isChanged = await queue.act(job, action, job.status.children && reachOf(context, caller))
+  return { job: visibleJob(context, caller, queue, job), isChanged }
 }

@@ -5,7 +5,8 @@ import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { QUEUES_KNOW_THEIR_DATABASE, supports } from '../../../shared/metadata/features.ts'
-import { bullmqDbIn, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { bullmqDbIn } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
@@ -37,7 +38,7 @@ export const handleClaimDatabase = storageEndpoint(routes.claimDatabase, async (
   const { cluster } = node.image
   const db = bullmqDbIn(ownConfigOf(cluster, { kind: 'group', name }))
   if (db !== null) return { db }
-  if (!supports(cluster, QUEUES_KNOW_THEIR_DATABASE) || !shareRulesOf(cluster, name).tracksAll) return {}
+  if (!supports(cluster, QUEUES_KNOW_THEIR_DATABASE) || !hasSubscription(node.image, name)) return {}
   const recorded = await node.controller.recordDatabase(name, call.body.db)
   if (recorded !== null) return recorded
   throw new DmqError(

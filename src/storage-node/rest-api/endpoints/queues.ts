@@ -1,52 +1,62 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { startIn, subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
+import { timeoutOf } from '../../../shared/io/clock.ts'
+import { awaitsMigration } from '../../../shared/metadata/old-queues.ts'
+import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription, startIn, subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
-import { jobTestOf } from '../../delivery/job-store/job-filter.ts'
-import { directScheduleOf } from '../../delivery/job-store/statuses-of.ts'
-import { served } from '../../jobs/faults.ts'
-import { QueueJobs } from '../../jobs/queue-jobs.ts'
-import { countRetryReasons, isOfRetries } from '../../jobs/retry-reasons.ts'
-import type { StorageContext } from '../context.ts'
+import { RETRY_TIMEOUT_MS } from '../../broker/peer-client.ts'
+import { logOfQueue } from '../../jobs/log/log-of-queue.ts'
+import { hasOwnJobsIn } from '../../jobs/migration/old-own-records.ts'
+import { jobTestOf } from '../../jobs/store/job-filter.ts'
+import { served } from '../../jobs/views/faults.ts'
+import { QueueJobs } from '../../jobs/views/queue-jobs.ts'
+import { viewOfQueue } from '../../jobs/views/queue-view.ts'
+import { countReasons } from '../../jobs/views/reasons.ts'
+import { deadJobsAsLetters, jobsAsRecords } from '../../jobs/views/record-views.ts'
+import { noCoordinator } from '../../share-groups/coordinator-side.ts'
 import { storageEndpoint } from '../context.ts'
-import { openToList, type QueueCall, requireSearch } from '../queues/job-rights.ts'
+import { requireSearch } from '../queues/job-rights.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4
 
+/** Reserves the name of a queue. With a `topic` it resolves when the queue serves. */
 export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, call) => {
+  const { node, jobs, broker, clock } = context
   const queue = groupIn(call)
-  const { isNew } = await context.jobs.queues.open(queue, call.body)
-  const { image } = context.node
-  const topic = call.body.topic === undefined ? undefined : subscribedTopicOf(image, queue)
-  const schedule = directScheduleOf(image, queue)
-  const from = startIn(shareRulesOf(image.cluster, queue).subscription?.from ?? '')
+  const { version, topic } = call.body
+  await broker.waitForMetadata(image => image.version >= version, timeoutOf(clock, RETRY_TIMEOUT_MS))
+  const { isNew } = await jobs.groups.reserve(queue, node.image.version >= version && topic !== undefined)
+  if (node.image.version < version) throw noCoordinator(queue)
+  const log = topic === undefined ? null : logOfQueue(node.image, queue)
+  const source = subscribedTopicOf(node.image, queue)
+  const from = startIn(shareRulesOf(node.image.cluster, queue).subscription?.from ?? '')
   // An event that is written after the response must lie behind `latest`.
-  if (topic !== undefined && !topic.config[COPY_OF] && schedule !== null && from !== 'shareGroup')
-    await served(schedule, context.jobs.tracked.ask('cursor', schedule, {}))
-  return { isNew, version: context.node.image.version }
+  if (log !== null && source !== undefined && !source.config[COPY_OF] && from !== 'shareGroup')
+    await served(log, jobs.leaders.ask('cursor', log, {}))
+  return { isNew, version: node.image.version }
 })
 
 export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinatedQueues, async context => {
-  const { queues } = context.jobs
   const rows: QueueRow[] = []
-  await inParallel(await queues.coordinated(), QUEUES_AT_ONCE, async name => {
+  const names = (await context.jobs.groups.coordinated()).filter(name =>
+    hasSubscription(context.node.image, name),
+  )
+  await inParallel(names, QUEUES_AT_ONCE, async name => {
     try {
       const {
         settings: _,
         workers: __,
         partitions: ___,
         ...row
-      } = await (await QueueJobs.open(context, name)).count()
+      } = await viewOfQueue(new QueueJobs(context, name))
       rows.push(row)
     } catch (error) {
       // It was deleted meanwhile.
@@ -57,88 +67,62 @@ export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinate
 })
 
 export const handleDescribeQueue = storageEndpoint(routes.describeQueueAtStorage, async (context, call) => {
-  const queue = await (await QueueJobs.open(context, groupIn(call))).count()
+  const queue = await viewOfQueue(new QueueJobs(context, groupIn(call)))
   return visibleQueue(context.security.accessOf(call.caller), queue)
 })
 
 export const handleListJobs = storageEndpoint(routes.listJobsAtStorage, async (context, call) => {
   const { query, caller } = call
-  const queue = await QueueJobs.open(context, groupIn(call))
+  const queue = new QueueJobs(context, groupIn(call))
+  const { topicName } = queue
   const access = context.security.accessOf(caller)
-  const topics = queue.topicNames.filter(
-    topic => (query.topic ?? topic) === topic && access.sees(onTopic('DESCRIBE', topic)),
+  const isOfAll = query.partition === undefined && !query.from && (query.topic ?? topicName) === topicName
+  if (!isOfAll || !access.sees(onTopic('DESCRIBE', topicName))) return { jobs: [], hasMore: false }
+  const read = onTopic('READ', topicName)
+  if (access.sees(read)) context.security.audit.used(caller, read)
+  return jobsAsRecords(
+    queue,
+    query.state === 'acquired' ? 'running' : query.state,
+    query.limit ?? LIMIT,
+    access.sees(read),
   )
-  const reads = topics.map(topic => onTopic('READ', topic)).filter(need => access.sees(need))
-  for (const need of reads) context.security.audit.used(caller, need)
-  return queue.listByOffset({
-    state: query.state === 'acquired' ? 'running' : query.state,
-    partition: query.partition,
-    from: query.from ?? 0,
-    limit: query.limit ?? LIMIT,
-    topics,
-    readable: reads.map(({ resourceName }) => resourceName),
-  })
 })
 
 export const handleListLetters = storageEndpoint(routes.listLettersAtStorage, async (context, call) => {
-  const { query } = call
-  const queue = await openToReadDead(context, call)
-  return queue.dead.letters({ ...query, limit: query.limit ?? LIMIT })
+  const queue = new QueueJobs(context, groupIn(call))
+  if (queue.rules.letterTopic === null) return { letters: [], hasMore: false }
+  requireSearch(context, call.caller, queue, ['dead'])
+  return deadJobsAsLetters(queue, call.query, call.query.limit ?? LIMIT)
 })
 
 export const handleCountReasons = storageEndpoint(routes.countReasonsAtStorage, async (context, call) => {
-  const { query, caller } = call
-  const { state = 'dead', before } = query
-  if (before !== undefined && isOfRetries(before) !== (state === 'retrying'))
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `before is a cursor of another state; expected the next of a count of ${state} jobs`,
-    )
-  if (state === 'retrying') {
-    const listed = await openToList(context, call)
-    requireSearch(context, caller, listed.topics, [state])
-    return countRetryReasons(listed, jobTestOf(query), before, context.clock)
-  }
-  const queue = await openToReadDead(context, call)
-  if (queue.topics.letters === null && (await queue.count()).dead !== 0)
-    requireSearch(context, caller, queue.topics, ['dead'])
-  return queue.dead.countReasons(jobTestOf(query), query.before)
+  const { state = 'dead', before } = call.query
+  const queue = new QueueJobs(context, groupIn(call))
+  requireSearch(context, call.caller, queue, [state])
+  return countReasons(queue, state, jobTestOf(call.query), before)
 })
-
-/** Throws if there is no such queue, or the caller may not read its dead letters. */
-async function openToReadDead(context: StorageContext, call: QueueCall): Promise<QueueJobs> {
-  const { caller } = call
-  const name = groupIn(call)
-  const queue = await QueueJobs.open(context, name)
-  const { letterTopic } = shareRulesOf(context.node.image.cluster, name)
-  if (letterTopic === null) return queue
-  const need = onTopic('READ', letterTopic)
-  if (!context.security.accessOf(caller).may(need)) throw refusal(caller, need)
-  context.security.audit.used(caller, need)
-  return queue
-}
 
 export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, async (context, call) => {
-  const group = groupIn(call)
-  for (const { id: topicId, name, rows } of call.body.topics.flatMap(
-    one => context.node.image.topic(one) ?? [],
-  ))
-    if ((await context.jobs.leaders.hold({ group, topicId, holdMs: -1 }, [...rows.keys()])).includes(UNKNOWN))
-      throw new DmqError(
-        'LEADER_NOT_AVAILABLE',
-        `a partition of ${name} has no leader, and is still held; try again`,
-      )
-  const schedule = directScheduleOf(context.node.image, group)
-  if (schedule !== null && (await context.jobs.tracked.ask('hold', schedule, { holdMs: -1 })) === UNKNOWN)
-    throw new DmqError('LEADER_NOT_AVAILABLE', `${schedule.name} has no leader, and is still held; try again`)
+  await new QueueJobs(context, groupIn(call)).ask('hold', { holdMs: -1 })
   return new Answer(204)
 })
 
-export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, async (context, call) =>
-  (await QueueJobs.open(context, groupIn(call))).redrive(call.body),
-)
-
 export const handleDeleteQueue = storageEndpoint(routes.deleteCoordinatedQueue, async (context, call) => {
-  await context.jobs.queues.delete(groupIn(call))
+  await context.jobs.groups.delete(redriveGroupOf(groupIn(call)))
+  await context.jobs.groups.delete(groupIn(call))
   return new Answer(204)
+})
+
+export const handleSurveyShareGroup = storageEndpoint(routes.surveyShareGroup, async (context, call) => {
+  const name = groupIn(call)
+  const { topics, members, hasConsumed } = await context.jobs.groups.survey(name)
+  // A topic that was deleted and created again has no state before its first fetch.
+  const read =
+    topics.length === 0 &&
+    awaitsMigration(context.node.image, name) &&
+    context.node.image.topic(name) !== undefined
+      ? [name]
+      : topics
+  const hasOwnJobs = read.length === 1 && (await hasOwnJobsIn(context.broker, read[0]!, name))
+  return { topics: read, members, hasShareConsumers: members.length > 0 || hasConsumed, hasOwnJobs }
 })

@@ -10,7 +10,7 @@ import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { isAnonymous } from '../../../shared/security/caller.ts'
 import { pathsIn } from '../../../shared/where/where.ts'
-import type { RecordAccess } from '../../jobs/record-access.ts'
+import type { RecordAccess } from '../../jobs/views/record-access.ts'
 import { backwardLines } from '../../topics/backward-search.ts'
 import { decoderOf } from '../../topics/record-decoder.ts'
 import { deletePlanned, planDeletion } from '../../topics/record-deletion.ts'
@@ -23,7 +23,7 @@ import { withUnstable } from '../../topics/unstable.ts'
 import type { TicketOwner } from '../../topics/write-ticket.ts'
 import { ticketText } from '../../topics/write-ticket.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
-import { refuseIfDirect } from '../queues/direct-sends.ts'
+import { refuseIfForQueue } from '../queues/sends.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 import { requireServing } from './serving.ts'
@@ -96,15 +96,15 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   const { topic } = params
   // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
   const body = Buffer.isBuffer(call.body) ? call.body : Buffer.from(call.body as string)
-  // A direct queue may have no topic with its name.
-  refuseIfDirect(context, call, topic)
+  // A queue may have no topic with its name.
+  refuseIfForQueue(context, call, topic)
   const client = accessOf(context, topic).client.as(call.caller)
   const held =
     body.length > 0 && awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))
   if (held) await held
   // The topic may have been deleted during that wait.
   const { writer } = accessOf(context, topic)
-  refuseIfDirect(context, call, topic)
+  refuseIfForQueue(context, call, topic)
   const written =
     query.ticket === undefined
       ? await writer.write(topic, body, call.caller)

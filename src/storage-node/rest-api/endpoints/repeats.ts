@@ -3,24 +3,24 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { CRON_HAS_SECONDS, requireSupport } from '../../../shared/metadata/features.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { onStatuses } from '../../../shared/protocol/rest/change-needs.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { RepeatBody, RepeatList } from '../../../shared/protocol/rest/schedule-schemas.ts'
-import { onStatuses } from '../../../shared/protocol/rest/tracked-needs.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
-import { statusesOf } from '../../delivery/job-store/statuses-of.ts'
-import { hasSeconds, longStepIn } from '../../delivery/schedule/times/cron.ts'
-import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
-import { noRoom, scheduleNotServed } from '../../jobs/faults.ts'
+import { hasSeconds, longStepIn } from '../../jobs/repeating/times/cron.ts'
+import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../jobs/repeating/times/run-times.ts'
+import { noRoom, scheduleNotServed } from '../../jobs/views/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
-import { otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
+import { ownJobsOf, queueOfLog } from '../queues/own-job.ts'
+import { requireLog } from '../queues/queue-log.ts'
 import { removeJobScheduler } from '../queues/remove-job-scheduler.ts'
 import { scheduleOf } from './schedules.ts'
 
@@ -37,9 +37,9 @@ type Named = Call<
 >
 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
-  const { name, queue, after = -1, limit = LIMIT } = call.query
-  const schedule = scheduleOf(context, call.params.topic)
-  const page = await listOf(context, schedule, { name, owner: ownerIn(schedule, queue), after, limit })
+  const { name, after = -1, limit = LIMIT } = call.query
+  const schedule = logIn(context, { params: call.params, body: call.query })
+  const page = await listOf(context, schedule, { name, after, limit })
   const list = { ...page, takesQueue: true }
   const read = onTopic('READ', schedule.name)
   if (!context.security.accessOf(call.caller).sees(read))
@@ -50,10 +50,9 @@ export const handleListRepeats = storageEndpoint(routes.listRepeats, async (cont
 
 export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (context, call) => {
   const { name, overlap = 'skip' } = call.body
-  const schedule = scheduleOf(context, call.params.topic)
-  const queue = otherQueueOf(schedule, call.body.queue)
+  const schedule = logIn(context, call)
   const timing = timingOf(call.body, context.clock.epoch())
-  if ('cron' in timing) await checkPattern(context, schedule, { name, owner: queue }, timing.cron)
+  if ('cron' in timing) await checkPattern(context, schedule, { name }, timing.cron)
   const record = ownJobsOf(context, schedule)({ ...call.body, id: name }, AT_ONCE)
   if ('code' in record)
     throw new DmqError(
@@ -61,7 +60,7 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
       record.message,
     )
   // A program declares its repeating jobs again at each start, so one that exists keeps its name.
-  if (await isSchedulerMeant(context, call, queue ?? ''))
+  if (await isSchedulerMeant(context, call))
     throw new DmqError(
       'INVALID_REQUEST',
       `${JSON.stringify(name)} is the id of a job scheduler of BullMQ in ${schedule.name}. Choose another name, or delete that first`,
@@ -70,23 +69,21 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
   const definition = {
     timing,
     overlap,
-    ...(queue !== undefined && { queue }),
     value: contentOf(record.value),
     headers,
   }
   const result = await change(context, call, { action: 'define', ...definition }, { ...timing, overlap })
 
-  const [view] = (await listOf(context, schedule, { name, owner: queue, after: -1, limit: 1 })).repeats
+  const [view] = (await listOf(context, schedule, { name, after: -1, limit: 1 })).repeats
   if (view === undefined) throw unknownRepeat(name, schedule)
   return { ...view, job: null, isChanged: result === 'changed' }
 })
 
 export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (context, call) => {
-  const schedule = scheduleOf(context, call.params.topic)
-  const { queue, isBullmq } = call.body
-  const owner = ownerIn(schedule, queue)
+  const schedule = logIn(context, call)
+  const { isBullmq } = call.body
   // Never by its name alone: a program of `dmq-queue` may stop all repeating jobs that it does not know.
-  if (isBullmq === true) return { wasRepeating: !owner && (await stopScheduler(context, call, schedule)) }
+  if (isBullmq === true) return { wasRepeating: await stopScheduler(context, call, schedule) }
   requireRight(context, call, onTopic('WRITE', schedule.name))
   return { wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing' }
 })
@@ -96,7 +93,6 @@ async function stopScheduler(context: StorageContext, call: Named, schedule: Top
   const queue = scheduleTargetOf(schedule)!
   for (const operation of ['READ', 'WRITE'] as const)
     requireRight(context, call, onStatuses(access, operation, queue))
-  if (statusesOf(context.node.image, queue)?.id !== schedule.id) return false
   const result = await removeJobScheduler(context, schedule, call.body.name)
   if (result !== false) audit(context, call, { isBullmq: true }, result === UNKNOWN)
   if (result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
@@ -111,19 +107,17 @@ function requireRight({ security }: StorageContext, { caller }: Named, need: Nee
 async function isSchedulerMeant(
   context: StorageContext,
   { params, body: { name } }: Named,
-  owner: string | undefined,
 ): Promise<boolean> {
   const schedule = scheduleOf(context, params.topic)
-  if (owner) return false
-  const [first] = (await listOf(context, schedule, { name, owner, after: -1, limit: 1 })).repeats
+  const [first] = (await listOf(context, schedule, { name, after: -1, limit: 1 })).repeats
   return first?.isBullmq === true
 }
 
 /** Resolves with the error for a request that has found no repeating job. `what`: it cannot be done to a job scheduler. */
 async function missing(context: StorageContext, call: Named, what: string): Promise<DmqError> {
-  const { name, queue } = call.body
-  const schedule = scheduleOf(context, call.params.topic)
-  if (!(await isSchedulerMeant(context, call, ownerIn(schedule, queue)))) return unknownRepeat(name, schedule)
+  const { name } = call.body
+  const schedule = logIn(context, call)
+  if (!(await isSchedulerMeant(context, call))) return unknownRepeat(name, schedule)
   return new DmqError(
     'INVALID_REQUEST',
     `${JSON.stringify(name)} is a job scheduler of BullMQ, and cannot be ${what} here: its workers add each next job. It can be deleted, and its application can define it again with upsertJobScheduler`,
@@ -153,13 +147,9 @@ async function change(
   change: Change,
   told: object = {},
 ): Promise<'changed' | 'unchanged' | 'missing'> {
-  const { name, queue, version } = call.body
-  const schedule = scheduleOf(context, call.params.topic)
-  const response = await askToChange(
-    context,
-    { topicId: schedule.id, name, owner: ownerIn(schedule, queue), version },
-    change,
-  )
+  const { name, version } = call.body
+  const schedule = logIn(context, call)
+  const response = await askToChange(context, { topicId: schedule.id, name, version }, change)
   const result = response === UNKNOWN ? UNKNOWN : response.result
   if (result === 'changed' || result === UNKNOWN) audit(context, call, told, result === UNKNOWN)
   if (response === UNKNOWN || result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
@@ -182,8 +172,15 @@ function audit({ security }: StorageContext, call: Named, told: object, isInDoub
   })
 }
 
-function ownerIn(schedule: Topic, queue: string | undefined): string | undefined {
-  return queue === undefined ? undefined : (otherQueueOf(schedule, queue) ?? '')
+/** Throws unless the request names the log of a queue that can serve. */
+function logIn(
+  context: StorageContext,
+  {
+    params,
+    body,
+  }: { readonly params: { readonly topic: string }; readonly body: { readonly queue?: string } },
+): Topic {
+  return requireLog(context, queueOfLog(scheduleOf(context, params.topic), body.queue))
 }
 
 function askToChange(
@@ -214,7 +211,7 @@ async function listOf(
 async function checkPattern(
   context: StorageContext,
   schedule: Topic,
-  named: { readonly name: string; readonly owner: string | undefined },
+  named: { readonly name: string },
   cron: string,
 ): Promise<void> {
   if (hasSeconds(cron))

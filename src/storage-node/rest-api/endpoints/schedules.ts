@@ -10,7 +10,7 @@ import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { scheduleNotServed } from '../../jobs/faults.ts'
+import { scheduleNotServed } from '../../jobs/views/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireServing } from './serving.ts'
 
@@ -22,6 +22,7 @@ export const handleShowSchedule = storageEndpoint(
       topicId: topic.id,
       id: query.id === undefined ? null : Buffer.from(query.id),
       limit: query.limit ?? 0,
+      onlyRecords: query.onlyRecords === true,
     }
     const shown = await context.peers.askSchedule(messages.showSchedule, request, ({ schedule }) => schedule)
     if (shown === UNKNOWN) throw scheduleNotServed(topic, 'COORDINATOR_NOT_AVAILABLE')
@@ -29,7 +30,7 @@ export const handleShowSchedule = storageEndpoint(
     const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
     const { count, lateMs, fault, repeating, takenIds } = shown
     return {
-      count,
+      count: query.onlyRecords ? shown.delayedRecords : count,
       lateMs,
       fault,
       repeating,
@@ -45,6 +46,20 @@ export const handleShowSchedule = storageEndpoint(
         headers: job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) })),
       })),
     }
+  },
+)
+
+export const handleCancelDelayedRecords = storageEndpoint(
+  routes.cancelDelayedRecords,
+  async (context, { params }) => {
+    const topic = scheduleOf(context, params.topic)
+    const cancelled = await context.peers.askSchedule(
+      messages.cancelAllJobs,
+      { topicId: topic.id },
+      done => done || null,
+    )
+    if (cancelled === UNKNOWN) throw scheduleNotServed(topic, 'COMMIT_TIMEOUT')
+    return cancelled
   },
 )
 

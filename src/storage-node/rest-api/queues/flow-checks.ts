@@ -3,19 +3,19 @@
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { flowFault, needsDirect } from '../../../shared/protocol/rest/flow-limits.ts'
+import { needsOfKind } from '../../../shared/protocol/rest/change-needs.ts'
+import { flowFault } from '../../../shared/protocol/rest/flow-limits.ts'
+import type { Change, ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
-import { needsOfKind } from '../../../shared/protocol/rest/tracked-needs.ts'
-import type { Change, ChangeError } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { managesAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
-import { newJobError } from '../../delivery/job-store/changes/add.ts'
-import { jobBytesMaxOf } from '../../delivery/job-store/job-size.ts'
-import { directScheduleOf, statusesOf } from '../../delivery/job-store/statuses-of.ts'
-import type { Reach } from '../../jobs/source.ts'
-import { statusesOfRuns } from '../../jobs/tracked-attempts.ts'
+import { logOfQueue } from '../../jobs/log/log-of-queue.ts'
+import { newJobError } from '../../jobs/store/changes/add.ts'
+import { jobBytesMaxOf } from '../../jobs/store/job-size.ts'
+import type { Reach } from '../../jobs/views/queue-jobs.ts'
 import type { StorageContext } from '../context.ts'
-import { schemaFaultsOf } from './direct-sends.ts'
+import { latestLogOf } from './queue-log.ts'
+import { schemaFaultsOf } from './sends.ts'
 
 /** Resolves with why changes are refused, by their indexes. Null: none has descendants. */
 export function flowFaultsOf(
@@ -49,14 +49,12 @@ async function faultOf(
   const byQueue = Map.groupBy(all, ({ queue }) => queue)
   for (const queue of new Set([job.queue, ...byQueue.keys()])) {
     // It may have been created a moment ago.
-    if (statusesOf(node.image, queue) === null) await statusesOfRuns(context, queue)
-    if (statusesOf(node.image, queue) === null)
+    await latestLogOf(context, queue)
+    if (logOfQueue(node.image, queue) === null)
       return {
         code: 'UNKNOWN_GROUP',
         message: `a job of the flow is for ${queue}, and there is no such queue, or it is a copy that is not promoted. Create it with: ${commandLine('queue create', [queue])}`,
       }
-    if (directScheduleOf(node.image, queue) === null)
-      return { code: 'QUEUE_IS_NOT_DIRECT', message: needsDirect(queue, 'a flow needs') }
   }
   for (const [queue, own] of byQueue) {
     const limits = {

@@ -1,12 +1,14 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { errorNameOf } from '../../../shared/protocol/kafka/error-codes.ts'
 import { contentBytes, type Header } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { UniqueJob } from '../../../shared/protocol/rest/schedule-schemas.ts'
-import { STATE_BYTES_MAX } from '../../delivery/schedule/own-records.ts'
+import { STATE_BYTES_MAX } from '../../jobs/log/own-records.ts'
 import { jobJudgeOf } from '../../kafka-api/records/scheduled-jobs.ts'
 import type { StorageContext } from '../context.ts'
 
@@ -17,7 +19,7 @@ export type JobFault = { readonly code: string; readonly message: string }
 type Given = Pick<UniqueJob, 'id' | 'key' | 'value' | 'headers'>
 
 /**
- * Returns a function that makes the record of a unique or a repeating job, or says why a schedule or its target would refuse it.
+ * Returns a function that makes the record of a repeating job, or says why a schedule or its target would refuse it.
  * The record has the header `time`, as any job of a schedule has.
  */
 export function ownJobsOf(
@@ -54,7 +56,12 @@ export function ownJobsOf(
   }
 }
 
-/** A schedule stores no name for the queue that has the name of its target. */
-export function otherQueueOf(schedule: Topic, queue: string | undefined): string | undefined {
-  return queue === scheduleTargetOf(schedule) ? undefined : queue?.toWellFormed()
+/** Returns the queue whose log this is. `named`: the one that a request names beside the log. */
+export function queueOfLog(log: Topic, named: string | undefined): string {
+  const queue = scheduleTargetOf(log)!
+  if (named === undefined || named === queue) return queue
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `${log.name} has only the jobs of ${queue}. Those of the queue ${named} are in ${scheduleNameOf(named)}: name that, or upgrade dmq-queue`,
+  )
 }

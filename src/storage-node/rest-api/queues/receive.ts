@@ -1,24 +1,19 @@
-// A worker's request for jobs. Each of its queues has its way to those, and may change that while the request waits.
+// A worker's request for the jobs of one queue, or of several in their order.
 
 import { Ending } from '../../../shared/base/end-signal.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
-import { requireInTouch } from '../../delivery/workers/cut-off.ts'
-import { statusesNotServed } from '../../jobs/faults.ts'
+import { statusesNotServed } from '../../jobs/views/faults.ts'
+import { requireInTouch } from '../../jobs/workers/cut-off.ts'
 import type { StorageContext } from '../context.ts'
 import { awaitQuota } from '../endpoints/quota.ts'
 import { requireRights } from './acknowledge.ts'
-import { type DirectLook, DirectLooks } from './direct-jobs.ts'
-import { type AskedQueue, isAnswer, type ReceiveAsked, type Received, type Reception } from './reception.ts'
-import { receiveFromTopics, type TopicLook } from './topic-jobs.ts'
+import { type DirectLook, DirectLooks } from './handed-out.ts'
+import type { AskedQueue, ReceiveAsked, Received, Reception } from './reception.ts'
 
 const LEADERS_POLL_MS = 50
 
@@ -39,15 +34,6 @@ export async function receive(
   const held = awaitQuota(client, fetch, call, brokerId => brokerId === node.brokerId)
   if (held !== null) await held
   const left = call.ended ?? call.left?.()
-  const other = queues.find(
-    ({ group, topic }) =>
-      hasSubscription(node.image, group) && topicOfQueue(node.image, group) !== topic.name,
-  )
-  if (other !== undefined)
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `the queue ${other.group} does not read the topic ${other.topic.name}. Leave the topic out`,
-    )
   const needs: Need[] = []
   for (const { group, topic } of queues) needs.push(onGroup('READ', group), onTopic('READ', topic.name))
   const reception: Reception = {
@@ -63,66 +49,50 @@ export async function receive(
       if (left !== undefined) receiver.unsent.add(group, stream, bytes, left)
     },
   }
-  const isDirect = ({ group, topic }: AskedQueue): boolean =>
-    topicOfQueue(node.image, group) === topic.name && shareRulesOf(node.image.cluster, group).isDirect
-  for (let waitMs = body.waitMs ?? 0, alongside = beside; ; alongside = undefined) {
-    const ways = queues.map(isDirect)
-    const isOutdated = (): boolean => queues.some((queue, i) => isDirect(queue) !== ways[i])
-    const look = { waitMs, isRepeat: body.isRepeat === true, beside: alongside, isOutdated }
-    const got = await (ways.includes(true)
-      ? new InOrder(reception, queues, ways, isOutdated).receive(look)
-      : receiveFromTopics(reception, queues, look))
-    if (isAnswer(got) || reception.left.aborted || !isOutdated()) return got
-    waitMs = Math.max(0, Math.floor(reception.began + (body.waitMs ?? 0) - clock.monotonic()))
-  }
+  return new InOrder(reception, queues).receive(body.waitMs ?? 0, body.isRepeat === true, beside)
 }
 
-/** One direct queue, or neighbours that are not direct. `first`: its index among all. */
-type Part = { readonly first: number; readonly queues: AskedQueue[]; readonly direct: DirectLooks | null }
-/** Null: there are no jobs now. */
-type Found = (Received & { readonly part: Part }) | 'waited' | 'isOver' | Unknown | null
+/** `index`: of its queue. Null: there are no jobs now. */
+type Found =
+  | { readonly index: number; readonly jobs: ReceivedJob[]; readonly heldMs: number }
+  | 'waited'
+  | 'isOver'
+  | Unknown
+  | null
 
-/** Queues of which some are direct. A response has the jobs of the first part that has any, and the worker asks again for its other slots. */
+/** A response has the jobs of the first queue that has any, and the worker asks again for its other slots. */
 class InOrder {
   readonly #reception: Reception
   readonly #queues: readonly AskedQueue[]
-  readonly #parts: Part[] = []
-  readonly #isOutdated: () => boolean
+  readonly #looks: readonly DirectLooks[]
 
-  constructor(
-    reception: Reception,
-    queues: readonly AskedQueue[],
-    areDirect: readonly boolean[],
-    isOutdated: () => boolean,
-  ) {
+  constructor(reception: Reception, queues: readonly AskedQueue[]) {
     this.#reception = reception
     this.#queues = queues
-    this.#isOutdated = isOutdated
-    for (const [first, queue] of queues.entries())
-      if (areDirect[first])
-        this.#parts.push({ first, queues: [queue], direct: new DirectLooks(reception, queue) })
-      else if (areDirect[first - 1] === false) this.#parts.at(-1)!.queues.push(queue)
-      else this.#parts.push({ first, queues: [queue], direct: null })
+    this.#looks = queues.map(queue => new DirectLooks(reception, queue))
   }
 
-  async receive({ waitMs, isRepeat, beside }: TopicLook): Promise<Received> {
+  async receive(
+    waitMs: number,
+    isRepeat: boolean,
+    beside: (() => Promise<void>) | undefined,
+  ): Promise<Received> {
     const { context, left, checkRights } = this.#reception
-    const sources = this.#queues.map(({ group, topic }) => ({ group, topicId: topic.id }))
-    const received = this.#queues.map((): ReceivedJob[] => [])
+    const names = this.#queues.map(({ group }) => group)
+    const received = names.map((): ReceivedJob[] => [])
     try {
       const first = await this.#firstLook(isRepeat, beside)
       const found =
         first ??
-        (await context.jobs.receiver.lookUntil(sources, { waitMs, left }, leftMs =>
+        (await context.jobs.receiver.lookUntil(names, { waitMs, left }, leftMs =>
           this.#look({ waitMs: leftMs }),
         ))
       if (found === null || found === 'isOver' || left.aborted) return { received, heldMs: 0 }
       checkRights()
-      found.part.direct?.handedOver(found.received[0]!)
-      received.splice(found.part.first, found.received.length, ...found.received)
-      return { received, heldMs: found.heldMs }
+      this.#looks[found.index]!.handedOver(found.jobs)
+      return { received: received.with(found.index, found.jobs), heldMs: found.heldMs }
     } finally {
-      for (const { direct } of this.#parts) direct?.close()
+      for (const looks of this.#looks) looks.close()
     }
   }
 
@@ -131,7 +101,7 @@ class InOrder {
     isRepeat: boolean,
     beside: (() => Promise<void>) | undefined,
   ): Promise<Exclude<Found, 'waited' | Unknown>> {
-    const takesNoMore = isRepeat && this.#parts.length > 1
+    const takesNoMore = isRepeat && this.#looks.length > 1
     if (beside === undefined && !takesNoMore) return null
     const results = await Promise.allSettled([beside?.(), this.#look({ waitMs: 0, takesNoMore })])
     for (const result of results) if (result.status === 'rejected') throw result.reason
@@ -148,50 +118,29 @@ class InOrder {
     const end = clock.monotonic() + waitMs
     for (let retryEnd: number | undefined; ;) {
       checkRights()
-      if (left.aborted || this.#isOutdated()) return 'isOver'
+      if (left.aborted) return 'isOver'
       const leftMs = jobs.receiver.isStopped ? 0 : Math.max(0, Math.floor(end - clock.monotonic()))
-      const found = await this.#lookOnce({ waitMs: leftMs, takesNoMore, mayWait: this.#parts.length === 1 })
+      const found = await this.#lookOnce({ waitMs: leftMs, takesNoMore, mayWait: this.#looks.length === 1 })
       if (found !== 'waited' && found !== UNKNOWN) return found
       retryEnd =
         found === 'waited' ? undefined : (retryEnd ?? clock.monotonic() + timeoutOf(clock, RETRY_TIMEOUT_MS))
       if (retryEnd === undefined) continue
       // Jobs may be locked for it, so it must not hear that there are none. Its repeat at another node gets them.
-      const { group, topic } = this.#parts.find(({ direct }) => direct !== null)!.queues[0]!
-      if (broker.clusterView.lacksController) await requireInTouch(broker, { group, topicId: topic.id })
-      if (clock.monotonic() >= retryEnd || jobs.receiver.isStopped)
-        throw statusesNotServed({ name: scheduleNameOf(group) })
+      const { group, log } = this.#queues[0]!
+      if (broker.clusterView.lacksController) await requireInTouch(broker, group, log)
+      if (clock.monotonic() >= retryEnd || jobs.receiver.isStopped) throw statusesNotServed(log)
       await sleep(clock, LEADERS_POLL_MS)
     }
   }
 
   async #lookOnce(look: DirectLook): Promise<Found> {
     let unserved = 0
-    for (const part of this.#parts) {
-      const got = await (part.direct === null ? this.#lookAtTopics(part, look) : part.direct.look(look))
+    for (const [index, looks] of this.#looks.entries()) {
+      const got = await looks.look(look)
       if (got === 'waited' || got === 'isOver') return got
       if (got === UNKNOWN) unserved += 1
-      else {
-        const found = { part, heldMs: got.heldMs, received: 'jobs' in got ? [got.jobs] : got.received }
-        if (isAnswer(found)) return found
-      }
+      else if (got.heldMs + got.jobs.length > 0) return { index, ...got }
     }
-    return unserved > (look.takesNoMore ? 0 : this.#parts.length - 1) ? UNKNOWN : null
-  }
-
-  async #lookAtTopics(
-    { queues }: Part,
-    { waitMs, takesNoMore = false }: DirectLook,
-  ): Promise<Received | Unknown> {
-    try {
-      return await receiveFromTopics(this.#reception, queues, {
-        waitMs: 0,
-        isRepeat: takesNoMore,
-        wantsWake: waitMs > 0,
-        takesNoMore,
-      })
-    } catch (error) {
-      if (error instanceof DmqError && error.code === 'COORDINATOR_NOT_AVAILABLE') return UNKNOWN
-      throw error
-    }
+    return unserved > (look.takesNoMore ? 0 : this.#looks.length - 1) ? UNKNOWN : null
   }
 }

@@ -1,5 +1,3 @@
-// What the two ways to a worker's jobs share.
-
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type {
@@ -9,7 +7,8 @@ import type {
 } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { StorageContext } from '../context.ts'
 
-export type AskedQueue = { readonly group: string; readonly topic: Topic }
+/** `topic`: the one whose permissions guard its jobs. */
+export type AskedQueue = { readonly group: string; readonly topic: Topic; readonly log: Topic }
 export type ReceiveAsked = Omit<ReceiveInOrderBody, 'queues'> & Pick<ReceiveBody, 'window'>
 
 /** One request of a worker at this node. `began`: monotonic milliseconds. */
@@ -30,7 +29,3 @@ export type Reception = {
 
 /** The jobs of each queue. `heldMs`: no job may begin for so long. */
 export type Received = { readonly received: ReceivedJob[][]; readonly heldMs: number }
-
-export function isAnswer({ received, heldMs }: Received): boolean {
-  return heldMs > 0 || received.some(jobs => jobs.length > 0)
-}

@@ -1,5 +1,4 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import {
   removalOf,
@@ -15,14 +14,14 @@ import type { StorageContext } from '../context.ts'
  * the scheduler on between the read and the change.
  */
 export function removeJobScheduler(
-  { peers, jobs: { tracked } }: StorageContext,
+  { peers, jobs: { leaders } }: StorageContext,
   schedule: Topic,
   id: string,
 ): Promise<boolean | Unknown> {
   const name = schedulerNoteName(id)
   let wasFound = false
   return peers.retry(async () => {
-    const ofNote = await tracked.ask('read', schedule, { body: { notes: [name] } })
+    const ofNote = await leaders.ask('read', schedule, { body: { notes: [name] } })
     if (ofNote === UNKNOWN) return UNKNOWN
     const note = ofNote.notes?.[0] ?? null
     const scheduler = note && schedulerIn(note)
@@ -30,13 +29,15 @@ export function removeJobScheduler(
     wasFound = true
 
     const jobId = schedulerJobId(id, scheduler.next)
-    const ofJob = await tracked.ask('read', schedule, { body: { ids: [jobId] } })
+    const ofJob = await leaders.ask('read', schedule, { body: { ids: [jobId] } })
     if (ofJob === UNKNOWN) return UNKNOWN
     const job = ofJob.jobs[0] ?? null
-    const changed = await tracked.change(schedule, scheduleTargetOf(schedule)!, {
-      ifNotes: [{ name, value: note!.value }],
-      ifJobs: [{ id: jobId, state: job?.state ?? null }],
-      changes: removalOf(id, job),
+    const changed = await leaders.change(schedule, {
+      body: {
+        ifNotes: [{ name, value: note!.value }],
+        ifJobs: [{ id: jobId, state: job?.state ?? null }],
+        changes: removalOf(id, job),
+      },
     })
     if (changed === UNKNOWN || changed.results.length === 0) return UNKNOWN
     const { error } = changed.results[0]!

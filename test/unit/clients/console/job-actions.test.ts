@@ -2,11 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ACTIONS, canTake } from '../../../../src/clients/console/pages/queues/jobs/actions.ts'
 import type { FoundJob } from '../../../../src/shared/protocol/rest/one-job-schemas.ts'
-import { NOTHING_KNOWN } from '../../../../src/shared/protocol/rest/tracked-as-found.ts'
 
 test('no action is offered for a scheduled job whose id is not shown', () => {
   const verbsFor = (id: string | null): string[] => {
-    const job: FoundJob = { ...NOTHING_KNOWN, id, state: 'scheduled', record: null }
+    const job = { id, phase: 'scheduled', offset: null, status: { id: id ?? '' } } as FoundJob
     return ACTIONS.filter(one => canTake(one, job, { onQueue: true, onSchedule: true })).map(
       ({ verb }) => verb,
     )

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
 import { scheduleTopicConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
 import { recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
-import { keyOf } from '../../../../src/storage-node/delivery/schedule/tracked-keys.ts'
+import { keyOf } from '../../../../src/storage-node/jobs/log/job-keys.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, FOLDER, OneTopic, type Scene, saved, storeOn, verified } from './scene.ts'
 

@@ -7,6 +7,8 @@ import * as messages from '../../../../src/shared/protocol/peers/messages.ts'
 import { Peers } from '../../../../src/storage-node/broker/peers.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 
+const RESERVE = { group: 'q', creates: false }
+
 /** Node 1, whose peers all respond with these bytes. */
 function peersWith(
   body: Buffer | string,
@@ -26,22 +28,22 @@ function peersWith(
 test('peers: a response that cannot be read counts as none', async () => {
   assert.equal(await peersWith(Buffer.from([9])).ask(2, messages.writeMarkers, { markers: [] }), null)
   for (const text of ['{', 'null', '{"response":{"isNew":"yes"}}', '{"code":7}'])
-    assert.equal(await peersWith(text).ask(2, messages.checkQueue, { group: 'q' }), null, text)
+    assert.equal(await peersWith(text).ask(2, messages.reserveGroup, RESERVE), null, text)
 })
 
 test('peers: a request that lacks its fields is refused, and reaches no handler', async () => {
   const peers = peersWith('')
-  peers.serve(messages.checkQueue, () => assert.fail())
-  peers.serve(messages.pollJobs, () => assert.fail())
-  assert.equal((await peers.respond(2, 1, 'queue-check', Buffer.from('{"group":7}'))).status, 400)
-  assert.equal((await peers.respond(2, 1, 'jobs-look', Buffer.from([9]))).status, 400)
+  peers.serve(messages.reserveGroup, () => assert.fail())
+  peers.serve(messages.showSchedule, () => assert.fail())
+  assert.equal((await peers.respond(2, 1, 'share-reserve', Buffer.from('{"group":7}'))).status, 400)
+  assert.equal((await peers.respond(2, 1, 'schedule-show', Buffer.from([9]))).status, 400)
   assert.equal((await peers.respond(2, 1, 'of-a-later-release', Buffer.alloc(0))).status, 404)
 })
 
 test('peers: both JSON forms of release 0.4 are written and read, and keep the details of an error', async () => {
   const error = { code: 'INVALID_REQUEST', message: 'no', details: { why: 1 } } as const
   for (const [message, request, failure] of [
-    [messages.checkQueue, { group: 'q' }, error],
+    [messages.reserveGroup, RESERVE, error],
     [messages.schemasEpoch, { topicId: 't' }, { error }],
   ] as any) {
     const peers = peersWith(JSON.stringify(failure))
@@ -54,43 +56,35 @@ test('peers: both JSON forms of release 0.4 are written and read, and keep the d
   assert.deepEqual(await peersWith('{"answer":null}').ask(2, messages.changeSchemas, change), {
     result: null,
   })
-  assert.deepEqual(await peersWith('{"response":["t"]}').ask(2, messages.listQueueTopics, { group: 'q' }), [
-    't',
-  ])
+  assert.deepEqual(await peersWith('{"response":{"isNew":true}}').ask(2, messages.reserveGroup, RESERVE), {
+    isNew: true,
+  })
 })
 
 test('peers: a message is not sent below its level', async () => {
-  const peers = peersWith(Buffer.concat(messages.reopenJobs.response.encode({ results: ['deleted'] })))
-  assert.deepEqual(await peers.ask(2, messages.reopenJobs, { group: 'g', jobs: [] }), {
-    results: ['deleted'],
-  })
-  assert.equal(await peers.ask(2, { ...messages.checkFinished, since: 22 }, { group: 'g', jobs: [] }), null)
+  const peers = peersWith('{"response":{"isNew":true}}')
+  assert.deepEqual(await peers.ask(2, { ...messages.reserveGroup, since: 21 }, RESERVE), { isNew: true })
+  assert.equal(await peers.ask(2, { ...messages.reserveGroup, since: 22 }, RESERVE), null)
 })
 
-test('peers: results have the codes of release 0.5, and an unknown code counts as no response', async () => {
-  const resultsOf = async (message: any, ...codes: number[]) => {
-    const peers = peersWith(Buffer.from([codes.length + 1, ...codes, 0]))
-    return (
-      (await peers.ask(
-        2,
-        { ...message, since: 0 },
-        { group: 'g', action: 'retry', topicId: NO_UUID, queue: null, jobs: [] },
-      )) as any
-    )?.results.join()
-  }
-  assert.equal(await resultsOf(messages.acknowledgeJobs, 0, 1, 2), 'applied,lockLost,unknown')
-  assert.equal(await resultsOf(messages.reopenJobs, 0, 1, 2), 'reopened,deleted,unknown')
-  assert.equal(await resultsOf(messages.changeJobs, 0, 1, 2), 'changed,tooMany,unknown')
-  assert.equal(await resultsOf(messages.checkFinished, 0, 1, 2), 'finished,unfinished,unknown')
-  assert.equal(await resultsOf(messages.putUniqueJobs, 0, 1, 2, 3), 'stored,duplicate,noRoom,unknown')
-  assert.equal(await resultsOf(messages.acknowledgeJobs, 0, 3), undefined)
+test('peers: a result has the code of its place in a list, and an unknown code counts as no response', async () => {
+  const move = { topicId: NO_UUID, id: Buffer.from('a'), dueAt: 0 }
+  const resultOf = async (code: number) =>
+    (await peersWith(Buffer.from([code, 0])).ask(2, messages.moveScheduledJob, move))?.result
+  assert.deepEqual(await Promise.all([0, 1, 2, 3, 4].map(resultOf)), [
+    'moved',
+    'missing',
+    'unknown',
+    'changed',
+    undefined,
+  ])
 })
 
 test('peers: the session with a node is closed once for each time that it is fenced', async () => {
   let closes = 0
   const session = { request: async () => ({ status: 404 }), close: () => closes++ }
   const peers = peersWith('', session)
-  await peers.ask(2, messages.checkQueue, { group: 'q' })
+  await peers.ask(2, messages.reserveGroup, RESERVE)
   const counts = []
   for (const isFenced of [false, true, true, false, true]) {
     peers.dropFenced(() => isFenced)
@@ -117,7 +111,7 @@ test('peers: a request gives up on a slow dial, which goes on for the next one, 
     url: () => '',
   } as any)
   const askInVain = async (brokerId: number): Promise<void> => {
-    const asked = peers.ask(brokerId, messages.listQueueTopics, { group: 'q' })
+    const asked = peers.ask(brokerId, messages.reserveGroup, RESERVE)
     await new Promise(setImmediate)
     await clock.pass(2_000)
     assert.equal(await asked, null)
@@ -126,10 +120,10 @@ test('peers: a request gives up on a slow dial, which goes on for the next one, 
   await askInVain(2)
   assert.deepEqual([dials.length, closed], [1, []])
   dials[0].opened({
-    request: async () => ({ status: 200, body: Buffer.from('{"response":["t"]}') }),
+    request: async () => ({ status: 200, body: Buffer.from('{"response":{"isNew":true}}') }),
     close: () => {},
   })
-  assert.deepEqual(await peers.ask(2, messages.listQueueTopics, { group: 'q' }), ['t'])
+  assert.deepEqual(await peers.ask(2, messages.reserveGroup, RESERVE), { isNew: true })
 
   await askInVain(3)
   peers.dropFenced(brokerId => brokerId === 3)

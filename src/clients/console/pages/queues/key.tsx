@@ -20,7 +20,7 @@ import { ChangeKey, type OfKey } from './keys.tsx'
 
 type Props = { readonly queue: QueueView; readonly name: string; readonly rights: Rights }
 
-/** One key of a direct queue, with its jobs. */
+/** One key of a queue, with its jobs. */
 export function KeyPage({ queue, name, rights }: Props): VNode {
   const [changes, setChanges] = useState(0)
   const [outcome, setOutcome] = useState('')

@@ -84,12 +84,8 @@ export function Limits({
         {settings.order !== 'key' && (
           <Field label="Max running per key" hint="no limit" kind="number" {...bind('maxRunningPerKey')} />
         )}
-        {settings.direct && (
-          <>
-            <Field label="Rate per key" hint="no limit; or such as 10/s" {...bind('ratePerKey')} />
-            <Field label="Max jobs per key" hint="no limit" kind="number" {...bind('maxJobsPerKey')} />
-          </>
-        )}
+        <Field label="Rate per key" hint="no limit; or such as 10/s" {...bind('ratePerKey')} />
+        <Field label="Max jobs per key" hint="no limit" kind="number" {...bind('maxJobsPerKey')} />
         <Choice
           label="When an application starts with other limits"
           choices={{ unpin: 'It sets its own', pin: 'These stay (pinned)' }}

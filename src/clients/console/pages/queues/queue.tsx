@@ -63,7 +63,7 @@ export function QueuePage({
   if (queue !== null && address !== null)
     return <JobPage key={`${address.by} ${address.job}`} queue={queue} rights={rights} address={address} />
 
-  if (queue?.ofStatuses?.direct && queue.settings?.direct !== false && query.key)
+  if (queue !== null && query.key)
     return <KeyPage key={query.key} queue={queue} name={query.key} rights={rights} />
   const mayConfigure = onGroup.includes('ALTER_CONFIGS')
   return (
@@ -106,9 +106,9 @@ export function QueuePage({
           <Explanation request={requestOf(routes.explainGroup, ofGroup(name))} except="JOBS_DEAD" />
           <Tabs
             label="Queue"
-            tabs={Object.entries(TABS)
-              .filter(([id]) => id !== 'keys' || queue.settings?.direct || queue.ofStatuses?.keys)
-              .map(([id, text]) => [text, href(['queues', name, id]), id === tab] as const)}
+            tabs={Object.entries(TABS).map(
+              ([id, text]) => [text, href(['queues', name, id]), id === tab] as const,
+            )}
           />
           <Tab key={tab} queue={queue} tab={tab} rights={rights} />
         </>
@@ -171,7 +171,6 @@ function Partitions({ queue }: OfQueue): VNode {
               Backoff:
                 settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
             }),
-            ...(settings.direct && { Delivery: 'direct: the topic has only the jobs of Kafka producers' }),
             Order: settings.order === 'key' ? 'by key' : 'none',
           }}
         />
@@ -191,14 +190,9 @@ function Partitions({ queue }: OfQueue): VNode {
               >{`${topic}-${partition}`}</a>
             ),
           },
-          { title: 'Start', is: 'number wide', cell: one => count(one.start) },
+          { title: 'Next', is: 'number wide', cell: one => count(one.start) },
           { title: 'End', is: 'number wide', cell: one => count(one.end) },
-          partitions[0]?.unread === undefined
-            ? { title: 'Available', is: 'number', cell: one => count(one.available) }
-            : { title: 'Unread', is: 'number', cell: one => count(one.unread!) },
-          { title: 'Running', is: 'number', cell: one => count(one.running) },
-          { title: 'Retrying', is: 'number wide', cell: one => count(one.waiting) },
-          { title: 'Blocked', is: 'number wide', cell: one => count(one.blocked) },
+          { title: 'Unread', is: 'number', cell: one => count(one.unread ?? null) },
           { title: 'Oldest', is: 'number', cell: one => span(one.oldestAvailableMs) },
         ]}
       />
@@ -220,10 +214,9 @@ function Workers({ queue: { workers } }: OfQueue): VNode {
       <Table
         label="Workers"
         rows={workers.slice(skip, skip + PAGE_ROWS)}
-        keyOf={({ protocol, name }) => `${protocol} ${name}`}
+        keyOf={({ name }) => name}
         columns={[
           { title: 'Name', is: 'long', cell: ({ name }) => printable(name) },
-          { title: 'Protocol', cell: ({ protocol }) => (protocol === 'http' ? 'HTTP' : 'Kafka') },
           {
             title: 'Running',
             is: 'number',

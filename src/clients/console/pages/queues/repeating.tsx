@@ -1,12 +1,7 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
-import { scheduleNameOf } from '../../../../shared/base/schedule-name.ts'
-import {
-  isOfQueue,
-  outcomeOfRun,
-  outcomesQueryOf,
-} from '../../../../shared/protocol/rest/client/repeat-calls.ts'
+import { outcomesQueryOf } from '../../../../shared/protocol/rest/client/repeat-calls.ts'
 import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
 import type { Outcomes } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
@@ -66,13 +61,7 @@ function useOutcomes(queue: string, repeats: readonly RepeatView[]): ReadonlyMap
   const { data } = useRead(
     runs.length === 0 ? null : queueRequest(routes.showOutcomes, queue, outcomesQueryOf(runs)),
   )
-  const told = new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
-  return new Map(
-    runs.flatMap(run => {
-      const job = told.get(positionOf(run))
-      return job === undefined ? [] : [[positionOf(run), { ...job, outcome: outcomeOfRun(run, job, data!) }]]
-    }),
-  )
+  return new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
 }
 
 function Times({ all }: { readonly all: readonly number[] }): VNode {
@@ -122,7 +111,6 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       params: { topic },
       query: {
         name: named,
-        queue: named && topic !== scheduleNameOf(queue) ? queue : undefined,
         after,
         limit: PAGE_ROWS,
       },
@@ -131,7 +119,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
   const rights = useRights({ topic })
   const mayWrite = rights?.topic.includes('WRITE') === true
   const mayChange = mayWrite || rights?.cluster.includes('ALTER') === true
-  const repeats = data?.repeats.filter(one => isOfQueue(queue, one)) ?? []
+  const repeats = data?.repeats ?? []
   const outcomes = useOutcomes(queue, repeats)
   const actionsOf = ({ name, isPaused, isBullmq }: RepeatView): VNode[] =>
     ACTIONS.filter(({ verb }) => {
@@ -148,7 +136,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
               run={() =>
                 write(route, {
                   params: { topic },
-                  body: { name, queue, ...(isBullmq && { isBullmq }) },
+                  body: { name, ...(isBullmq && { isBullmq }) },
                 }).then(close)
               }
             >

@@ -3,54 +3,46 @@ import { useState } from 'preact/hooks'
 import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { LETTER_HEADERS } from '../../../../shared/protocol/kafka/dead-letter.ts'
+import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
+import { NO_PARTITION } from '../../../../shared/protocol/rest/job-limits.ts'
 import type { RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
 import { useRights } from '../../api/use-read.ts'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 
-type Letter = {
-  readonly queue: string
-  readonly partition: number
-  readonly offset: number
-  readonly before: string
-}
+type Letter = { readonly queue: string; readonly runId: string }
 
-/** Null: the record is no dead letter. */
-export function letterIn({ headers, ...place }: RecordLine): Letter | null {
-  const [queue, partition, offset] = [
+/** Null: the record is no dead letter of a queue. That of a share group has the partition of its record. */
+export function letterIn({ headers }: RecordLine): Letter | null {
+  const [queue, partition, runId] = [
     LETTER_HEADERS.group,
     LETTER_HEADERS.partition,
-    LETTER_HEADERS.offset,
+    SCHEDULE_HEADERS.runId,
   ].map(name => headers.findLast(header => header.name === name)?.value)
-  if (typeof queue !== 'string' || !/^\d{1,7}:\d{1,15}$/.test(`${partition}:${offset}`)) return null
-  return {
-    queue,
-    partition: Number(partition),
-    offset: Number(offset),
-    before: `${place.partition}:${place.offset + 1}`,
-  }
+  return typeof queue === 'string' && typeof runId === 'string' && partition === `${NO_PARTITION}`
+    ? { queue, runId }
+    : null
 }
 
 /** To send a dead letter again would only add another one. */
 export function RetryLetter({ letter: { queue, ...body } }: { readonly letter: Letter }): VNode | null {
   const [outcome, setOutcome] = useState('')
   const mayRetry = useRights({ group: queue })?.group.includes('READ') === true
-  const place = `${body.partition}:${body.offset}`
   const run = async (): Promise<void> => {
     const { job, isChanged } = await write(routes.retryJob, { ...ofGroup(queue), body })
     setOutcome(
-      isChanged ? 'The job is available again.' : `The job is ${job.state}, so there is nothing to retry.`,
+      isChanged ? 'The job is available again.' : `The job is ${job.phase}, so there is nothing to retry.`,
     )
   }
   if (!mayRetry) return null
   return (
     <Opener label="Retry">
       {close => (
-        <Dialog title={`Retry job ${place}`} close={close}>
+        <Dialog title={`Retry job ${printable(body.runId)}`} close={close}>
           <ActionForm
             verb="Retry"
-            command={commandLine('job retry', [queue, place])}
+            command={commandLine('job retry', [queue], { '--run': body.runId })}
             run={run}
             isReady={outcome === ''}
           >

@@ -142,7 +142,7 @@ export const shareAcknowledge = api({
   },
 })
 
-/** `storage-node/queues/copied-jobs.ts` explains these. */
+/** `storage-node/shares/copied-jobs.ts` explains these. */
 const unfinished = struct({
   next: i64,
   jobs: list(

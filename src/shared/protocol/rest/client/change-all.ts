@@ -2,7 +2,7 @@
 
 import { counted } from '../../../base/counted.ts'
 import { sumOfPurged } from '../bulk-counts.ts'
-import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged, StayingDead } from '../bulk-schemas.ts'
+import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged } from '../bulk-schemas.ts'
 
 export type Change = Omit<ChangeJobsBody, 'after'>
 
@@ -14,9 +14,9 @@ export type ChangeSums = {
   readonly cancelled: number
   readonly unread: number
   readonly left: number
-  readonly mayMiscount: boolean
   readonly flows?: FlowsTouched | undefined
-  readonly staysDead: StayingDead
+  /** Dead jobs that stay so, since other jobs have reserved their ids. */
+  readonly idTaken: number
 }
 
 export const NOTHING_CHANGED: ChangeSums = {
@@ -26,8 +26,7 @@ export const NOTHING_CHANGED: ChangeSums = {
   cancelled: 0,
   unread: 0,
   left: 0,
-  mayMiscount: false,
-  staysDead: { deleted: 0, unusable: 0, idTaken: 0, stalled: null },
+  idTaken: 0,
 }
 
 /** `onProgress` gets the sums after each request but the last. After an error they say how far the change has come. */
@@ -47,8 +46,6 @@ export async function changeAll(
 }
 
 export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | ChangeSums): ChangeSums {
-  const { deleted, unusable, idTaken, stalled } = page.staysDead ?? NOTHING_CHANGED.staysDead
-  const before = sums.staysDead
   return {
     changed: sums.changed + page.changed,
     counts: sumOfPurged(sums.counts, page.counts ?? { ...NOTHING_CHANGED.counts, jobs: page.changed }),
@@ -56,14 +53,8 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
     cancelled: sums.cancelled + (page.cancelled ?? 0),
     unread: Math.max(sums.unread, page.unread ?? 0),
     left: page.left ?? 0,
-    mayMiscount: sums.mayMiscount || page.mayMiscount === true,
     flows: page.flows ?? sums.flows,
-    staysDead: {
-      deleted: before.deleted + deleted,
-      unusable: before.unusable + unusable,
-      idTaken: before.idTaken + idTaken,
-      stalled: stalled ?? before.stalled,
-    },
+    idTaken: sums.idTaken + ('idTaken' in page ? page.idTaken : (page.staysDead?.idTaken ?? 0)),
   }
 }
 

@@ -1,24 +1,21 @@
+import { type Given, kindOfChange, kindsOfDescendants } from '../change-kind.ts'
+import type { ChangeOf, ChangeResult } from '../job-change-schemas.ts'
 import { SEPARATOR } from '../raw-values.ts'
 import type { RestRequest } from '../request.ts'
 import { requestOf } from '../request.ts'
 import * as routes from '../routes.ts'
-import { type Given, kindOfChange, kindsOfDescendants } from '../tracked-change-kind.ts'
-import { TRACKED_LIMITS } from '../tracked-limits.ts'
-import type { ChangeOf, ChangeResult } from '../tracked-schemas.ts'
+import { STATUS_LIMITS } from '../status-limits.ts'
 import { RequestFailed } from './request-failed.ts'
 import type { Failover, WriteOutcome } from './ticket-writer.ts'
 
-/** Sends changes of tracked jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
+/** Sends changes of jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
 export class ChangeWriter {
   readonly hasTicket = true
   readonly #empty
   readonly #id = crypto.randomUUID()
-  readonly #hearKind: (isDirect: boolean) => void
   #request = 0
 
-  /** `hearKind` is told whether the queue is direct, by each response that says so. */
-  constructor(queue: string, hearKind = (_isDirect: boolean): void => {}) {
-    this.#hearKind = hearKind
+  constructor(queue: string) {
     const empty = requestOf(routes.changeTrackedJobs, { params: { groupId: queue }, body: { changes: [] } })
     // Only BullMQ's workers take jobs this way, and their jobs have no headers.
     this.#empty = { ...empty, headers: { prefer: 'no-headers' } }
@@ -26,10 +23,11 @@ export class ChangeWriter {
 
   /** Each line is a change as JSON, or what {@link addLine} has returned. */
   async write(all: readonly string[], failover: Failover): Promise<WriteOutcome<ChangeResult>> {
-    const lines = all.slice(0, TRACKED_LIMITS.changes)
+    const lines = all.slice(0, STATUS_LIMITS.changes)
     const outcome = await this.#writeOnce(lines, failover)
     const { failure, isDoubtful } = outcome
     if (!(failure instanceof RequestFailed && failure.answer?.status === 403) || isDoubtful) return outcome
+    if (lines.length === 0) return outcome
     // A request is refused whole. A user who may send jobs must not lose those for a removal beside them.
     const others = lines.findIndex(line => kindOf(line) !== kindOf(lines[0]!))
     if (others > 0) return this.write(lines.slice(0, others), failover)
@@ -48,11 +46,11 @@ export class ChangeWriter {
           changes: lines.length,
           isIdempotent: true,
         })
-        const { results, isDirect } = (answer.body ?? {}) as { results?: ChangeResult[]; isDirect?: boolean }
-        if (isDirect !== undefined) this.#hearKind(isDirect)
-        if (Array.isArray(results) && results.length > 0) return { results, failure: null, isDoubtful: false }
+        const { results } = (answer.body ?? {}) as { results?: ChangeResult[] }
+        if (Array.isArray(results) && results.length >= Math.min(1, lines.length))
+          return { results, failure: null, isDoubtful: false }
         failover.moveOn()
-        const message = 'the response to tracked jobs is not that of a node of DMQ'
+        const message = 'the response to changes of jobs is not that of a node of DMQ'
         throw new RequestFailed('UNREACHABLE', message, undefined, { mayRetry: true, isOutcomeUnknown: true })
       } catch (failure) {
         const isRequest = failure instanceof RequestFailed

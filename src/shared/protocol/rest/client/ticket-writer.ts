@@ -1,4 +1,3 @@
-import { PREFER_DIRECT } from '../job-limits.ts'
 import { linesIn } from '../lines.ts'
 import type { WrittenLine } from '../record-schemas.ts'
 import { isTicketVoid, isUndecided, ticketIn } from '../record-writes.ts'
@@ -28,22 +27,14 @@ export type WriteOutcome<Result = WrittenLine> = {
   readonly isDoubtful: boolean
 }
 
-export function preferringDirect<Request extends RestRequest>(request: Request): Request {
-  return { ...request, headers: { ...request.headers, prefer: PREFER_DIRECT } }
-}
-
 /** Writes lines to one topic, one request at a time. Each has a write ticket, so its repeat at any node is stored once. */
 export class TicketWriter {
   readonly #topic: string
   /** Null: there is none yet. A request without one is not repeated. */
   #ticket: string | null = null
 
-  readonly #prefersDirect: boolean
-
-  /** `prefersDirect`: whether a write that cannot be stored yet is to fail with `QUEUE_IS_DIRECT`, if that is so. */
-  constructor(topic: string, prefersDirect = false) {
+  constructor(topic: string) {
     this.#topic = topic
-    this.#prefersDirect = prefersDirect
   }
 
   get hasTicket(): boolean {
@@ -103,7 +94,6 @@ export class TicketWriter {
       query: ticket === null ? {} : { ticket, firstAttempt },
       body,
     }
-    const request = { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
-    return firstAttempt !== false && this.#prefersDirect ? preferringDirect(request) : request
+    return { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
   }
 }

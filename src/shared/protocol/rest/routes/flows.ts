@@ -1,3 +1,4 @@
+import { needsOfKind, onStatuses } from '../change-needs.ts'
 import {
   CancelFlowBody,
   CancelledFlow,
@@ -10,7 +11,6 @@ import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { nameOf, rights, textIn } from '../needs.ts'
 import { relayed, storageRoute } from '../route.ts'
-import { needsOfKind, onStatuses } from '../tracked-needs.ts'
 
 export const readChildren = storageRoute({
   name: 'readChildren',

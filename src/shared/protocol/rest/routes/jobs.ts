@@ -12,7 +12,7 @@ import {
 import { NameQuery } from '../named-path.ts'
 import { groupRight, nameOf, rights, textIn } from '../needs.ts'
 import { storageRoute } from '../route.ts'
-import { TRACKED_BODY_BYTES_MAX } from '../tracked-limits.ts'
+import { CHANGES_BYTES_MAX } from '../status-limits.ts'
 
 export const receiveJobs = storageRoute({
   name: 'receiveJobs',
@@ -27,7 +27,7 @@ export const receiveJobs = storageRoute({
   }),
   nameInQuery: 'groupId',
   audit: 'use',
-  bodyBytesMax: TRACKED_BODY_BYTES_MAX,
+  bodyBytesMax: CHANGES_BYTES_MAX,
   isIdempotent: true,
   schema: {
     summary: 'Locks jobs of a queue for a worker, and returns them.',
@@ -68,7 +68,7 @@ export const acknowledgeJobs = storageRoute({
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
   audit: 'use',
-  bodyBytesMax: TRACKED_BODY_BYTES_MAX,
+  bodyBytesMax: CHANGES_BYTES_MAX,
   isIdempotent: true,
   schema: {
     summary: 'Accepts, releases, rejects or renews jobs, by their receipts.',

@@ -1,9 +1,9 @@
+import { needsOfKind, onStatuses } from '../change-needs.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { KeyList, KeysQuery, KeyView, SetKeyBody } from '../key-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { nameOf, rights } from '../needs.ts'
 import { relayed, storageRoute } from '../route.ts'
-import { needsOfKind, onStatuses } from '../tracked-needs.ts'
 
 export const listKeysAtStorage = storageRoute({
   name: 'listKeys',
@@ -13,7 +13,7 @@ export const listKeysAtStorage = storageRoute({
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary: 'Counts the jobs of a direct queue by their keys.',
+    summary: 'Counts the jobs of a queue by their keys.',
     description:
       "It needs READ on the queue's schedule. An operator without that gets the counts, and no keys.",
     params: QueueParams,
@@ -31,7 +31,7 @@ export const setKeyAtStorage = storageRoute({
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {
-    summary: 'Pauses or resumes one key of a direct queue, or gives it its own weight or limits.',
+    summary: 'Pauses or resumes one key of a queue, or gives it its own weight or limits.',
     description: "It needs READ and WRITE on the queue's schedule.",
     params: QueueParams,
     querystring: NameQuery,

@@ -4,7 +4,6 @@ import { ChangedJobs, ChangeJobsBody, Purged } from '../bulk-schemas.ts'
 import { closed } from '../fields.ts'
 import { QueueParams } from '../job-schemas.ts'
 import {
-  CoordinatedRedriveBody,
   JobList,
   JobsQuery,
   LetterList,
@@ -27,7 +26,7 @@ import {
   SearchJobsQuery,
   WhichJob,
 } from '../one-job-schemas.ts'
-import { CoordinatedPurgeBody, PurgeBody } from '../purge-schemas.ts'
+import { PurgeBody } from '../purge-schemas.ts'
 import {
   ClaimDatabaseBody,
   ClaimedDatabase,
@@ -40,6 +39,7 @@ import {
   RecordDatabaseBody,
   ReplayBody,
   Replayed,
+  ShareGroupFacts,
 } from '../queue-schemas.ts'
 import { LimitsBody } from '../queue-setting-schemas.ts'
 import { QueueList, QueueView } from '../queue-view-schemas.ts'
@@ -57,7 +57,7 @@ export const createQueue = metadataRoute({
   isIdempotent: true,
   mayBePassedOn: true,
   schema: {
-    summary: 'Creates a queue: its topics, and its share group with the configs of a job queue.',
+    summary: 'Creates a queue, with its topics.',
     description:
       'It may be repeated: it adds what is missing, and changes only the settings that are given. It needs the permissions for each topic that it creates or changes. When it has answered, every storage node serves the queue.',
     body: CreateQueueBody,
@@ -106,7 +106,7 @@ export const openQueue = storageRoute({
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {
-    summary: 'Makes a share group in a topic, and waits until this node can hand out its jobs.',
+    summary: 'Reserves the name of a queue, and waits until this node can serve it.',
     params: QueueParams,
     querystring: NameQuery,
     body: OpenQueueBody,
@@ -153,8 +153,7 @@ export const listJobsAtStorage = storageRoute({
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary:
-      'The unfinished jobs that the topic of a queue has, by partition and offset. `searchJobs` has all jobs.',
+    summary: 'The first unfinished jobs of a queue, in the form of records. `searchJobs` has all jobs.',
     params: QueueParams,
     querystring: JobsQuery,
     response: { 200: JobList },
@@ -170,7 +169,7 @@ export const searchJobsAtStorage = storageRoute({
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary: 'Lists the jobs of a queue by their state, whether they are tracked or not. It locks none.',
+    summary: 'Lists the jobs of a queue by their state. It locks none.',
     description:
       'The content of a job is shown with READ on the topic that has it. A filter needs that for each topic that it searches: the topic of the queue, its schedule, and its dead-letter queue.',
     params: QueueParams,
@@ -190,7 +189,7 @@ export const changeJobsAtStorage = storageRoute({
   schema: {
     summary: 'Retries, removes or purges the jobs in a state, or those that a filter finds.',
     description:
-      'A job that matches from the first request to the last is taken, whatever states it passes through. One request works for about a second: repeat it with the `next` of its response until that is null, also after an error. It needs the permissions of a purge, for dead jobs those of a redrive, and with a filter those of its search. Only a metadata node retries dead jobs.',
+      'A job that matches from the first request to the last is taken, whatever states it passes through. One request works for about a second: repeat it with the `next` of its response until that is null, also after an error. It needs the permissions of a purge, for dead jobs those of a redrive, and with a filter those of its search.',
     params: QueueParams,
     querystring: NameQuery,
     body: ChangeJobsBody,
@@ -206,7 +205,7 @@ export const replayQueueAtStorage = storageRoute({
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
   schema: {
-    summary: 'Makes new jobs of events that a direct queue has read before. No other queue runs them.',
+    summary: 'Makes new jobs of events that a queue has read before. No other queue runs them.',
     description:
       'It responds when the range is stored; its events count as unread until they are jobs. It needs the permissions of a purge.',
     params: QueueParams,
@@ -226,7 +225,7 @@ export const listLettersAtStorage = storageRoute({
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary: 'The dead letters of a queue that were not redriven yet, with their reasons.',
+    summary: 'The dead jobs of a queue, in the form of dead letters.',
     description: 'It needs READ on the dead-letter queue too.',
     params: QueueParams,
     querystring: LettersQuery,
@@ -262,9 +261,8 @@ export const findJobAtStorage = storageRoute({
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
-    summary: 'Finds a job by its id, or by its partition and offset.',
-    description:
-      'It needs READ on the topic and on the dead-letter queue. It searches each backwards, for 256 MiB or 8 s at most.',
+    summary: 'Finds a job by its id, its run id, or the partition and offset of its event.',
+    description: 'It needs READ on the topic and on the dead-letter queue.',
     params: QueueParams,
     querystring: FindJobQuery,
     response: { 200: FoundJobs },
@@ -314,7 +312,7 @@ function changingJob(verb: 'retry' | 'remove', summary: string) {
     schema: {
       summary,
       description:
-        'It needs the permissions of a redrive, and for a scheduled job WRITE on the schedule. It fails with AMBIGUOUS_JOB if several jobs with the id are unfinished or dead, and with SEARCH_INCOMPLETE if it cannot tell whether there is one.',
+        'It needs the permissions of a redrive, and for a scheduled job WRITE on the schedule. It fails with AMBIGUOUS_JOB if several jobs with the id are unfinished or dead.',
       params: QueueParams,
       querystring: NameQuery,
       body: WhichJob,
@@ -397,7 +395,7 @@ export const redriveQueue = metadataRoute({
   schema: {
     summary: 'Gives dead jobs all their attempts again, or drops them.',
     description:
-      'One request takes about a thousand dead letters. Repeat it with the `next` of its answer until that is null. Jobs that die after the first request stay dead. It needs READ on the topics of the queue and of its dead letters, and for `append` WRITE on the former.',
+      'One request works for about a second. Repeat it with the `next` of its answer until that is null. Jobs that die after the first request stay dead. It needs READ on the topics of the queue and of its dead letters.',
     params: QueueParams,
     querystring: NameQuery,
     body: RedriveBody,
@@ -415,7 +413,7 @@ export const purgeQueue = metadataRoute({
   schema: {
     summary: 'Drops all unfinished and scheduled jobs of a queue, those of one state, or its dead ones.',
     description:
-      'The records stay in the topic for other groups. `change-jobs` does the same in steps, and takes a filter. It needs READ on the topics, and WRITE on the schedule.',
+      'Its events stay in the topic for other readers. `change-jobs` does the same in steps, and takes a filter. It needs READ on the topics, and WRITE on the schedule.',
     params: QueueParams,
     querystring: PassedOnQuery,
     body: PurgeBody,
@@ -444,33 +442,6 @@ export const deleteQueue = metadataRoute({
 const OF_METADATA_NODES = { needs: evenIfOpen(METADATA_NODES), nameInQuery: 'groupId' } as const
 const NAMED = { params: QueueParams, querystring: NameQuery }
 
-export const redriveCoordinatedQueue = storageRoute({
-  ...OF_METADATA_NODES,
-  name: 'redriveQueue',
-  method: 'POST',
-  path: '/share-groups/:groupId/redrive',
-  isIdempotent: true,
-  schema: {
-    ...NAMED,
-    summary: 'Redrives some letters of a queue.',
-    body: CoordinatedRedriveBody,
-    response: { 200: Redriven },
-  },
-})
-
-export const purgeCoordinatedQueue = storageRoute({
-  ...OF_METADATA_NODES,
-  name: 'purgeQueue',
-  method: 'POST',
-  path: '/share-groups/:groupId/purge',
-  schema: {
-    ...NAMED,
-    summary: 'Lets a share group go on at the ends of its topics.',
-    body: CoordinatedPurgeBody,
-    response: { 200: Purged },
-  },
-})
-
 export const resumeCoordinatedQueue = storageRoute({
   ...OF_METADATA_NODES,
   name: 'resumeQueue',
@@ -478,8 +449,7 @@ export const resumeCoordinatedQueue = storageRoute({
   path: '/share-groups/:groupId/resume',
   schema: {
     ...NAMED,
-    summary: 'Ends the hold of a handler in all partitions.',
-    body: Type.Object({ topics: Type.Array(Type.String()) }),
+    summary: 'Ends the hold of a handler.',
   },
 })
 
@@ -489,5 +459,17 @@ export const deleteCoordinatedQueue = storageRoute({
   method: 'DELETE',
   path: '/share-groups/:groupId',
   isIdempotent: true,
-  schema: { ...NAMED, summary: 'Forgets a share group, and how far its dead letters were redriven.' },
+  schema: { ...NAMED, summary: 'Frees the name of a queue.' },
+})
+
+export const surveyShareGroup = storageRoute({
+  ...OF_METADATA_NODES,
+  name: 'surveyShareGroup',
+  method: 'GET',
+  path: '/share-groups/:groupId',
+  schema: {
+    ...NAMED,
+    summary: 'What decides whether a share group can become a queue.',
+    response: { 200: ShareGroupFacts },
+  },
 })

@@ -2,7 +2,7 @@ import Type, { type Static } from 'typebox'
 import type { Access } from '../../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../../security/acl.ts'
 import { closed, described } from '../fields.ts'
-import { positive } from '../job-fields.ts'
+import { flag, positive } from '../job-fields.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
 import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
@@ -77,6 +77,9 @@ export const showSchedule = storageRoute({
       {
         id: Type.Optional(Id),
         limit: Type.Optional(positive('lists this many of the jobs that are due next', 1_000)),
+        onlyRecords: flag(
+          'true: counts and lists the delayed records of the topic, and no jobs of its queue',
+        ),
       },
       closed,
     ),
@@ -84,6 +87,29 @@ export const showSchedule = storageRoute({
   },
 })
 export const relayedShowSchedule = relayed(showSchedule, 'use')
+
+export const cancelDelayedRecords = storageRoute({
+  name: 'cancelDelayedRecords',
+  method: 'POST',
+  path: '/schedules/:topic/cancel-records',
+  needs: rights(({ params }) => [
+    onTopic('READ', textIn(params.topic)),
+    onTopic('WRITE', textIn(params.topic)),
+  ]),
+  audit: 'change',
+  isIdempotent: true,
+  schema: {
+    summary: 'Cancels all delayed records of a topic.',
+    description: 'It needs READ and WRITE on the schedule. The jobs of a queue stay.',
+    params: ScheduleParams,
+    response: {
+      200: Type.Object({
+        count: Type.Integer({ description: 'the records that this request has cancelled' }),
+        isDone: Type.Boolean({ description: 'false: some are left. Send it again' }),
+      }),
+    },
+  },
+})
 
 export const moveScheduledJob = storageRoute({
   name: 'moveScheduledJob',

@@ -1,7 +1,7 @@
 import type { StoredChange } from '../../../../shared/protocol/kafka/share-records.ts'
-import type { Cause, Job } from '../../../queues/job.ts'
-import { acquiredJob, availableJob, deadJob, timeOf } from '../../../queues/job.ts'
-import type { ShareChange } from '../../../queues/share-state.ts'
+import type { Cause, Job } from '../../../shares/job.ts'
+import { acquiredJob, availableJob, deadJob, timeOf } from '../../../shares/job.ts'
+import type { ShareChange } from '../../../shares/share-state.ts'
 
 /** Logs have the places in these lists, so new ones go to their ends. */
 const STATES: readonly Job['state'][] = ['available', 'acquired', 'dead']

@@ -8,9 +8,12 @@ import { batch, record } from '../../../../harness/kafka/requests.ts'
 const { MESSAGE_TOO_LARGE, NONE } = KAFKA_ERRORS
 
 async function errorCodeOf(records: Buffer): Promise<number> {
-  const schedules = { loaded: async () => ({ schedule: {} }), capacityOf: () => 1_000_000 }
+  const schedules = {
+    loaded: async () => ({ schedule: { statuses: { table: { size: 0 } } } }),
+    capacityOf: () => 1_000_000,
+  }
   const admitted = { records, header: headerOf(records), logAppendTimeMs: -1 }
-  const verdict = await withJobs(admitted, () => 1, {} as never, schedules as never)
+  const verdict = await withJobs(admitted, () => 1, {} as never, { schedules } as never)
   return 'errorCode' in verdict ? verdict.errorCode : NONE
 }
 

@@ -1,7 +1,6 @@
 // What can be done to jobs in each state, and by whom.
 
 import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
-import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 
 export type Action = {
@@ -46,17 +45,17 @@ export const ACTIONS: readonly Action[] = [
   },
 ]
 
-/** READ on the share group, and WRITE on the schedule if the queue has one. */
+/** READ on the queue, and WRITE on its schedule. */
 export type Rights = { readonly onQueue: boolean; readonly onSchedule: boolean }
 
-/** A job without a record has only its id, which needs READ on the schedule. */
+/** A job that no worker has had has only its id, which needs READ on the schedule. */
 export function hasAddress({ id, offset, status }: FoundJob): boolean {
-  return id !== null || offset !== null || Boolean(status?.id)
+  return id !== null || offset !== null || Boolean(status.id)
 }
 
 export function canTake({ phases }: Action, job: FoundJob, { onQueue, onSchedule }: Rights): boolean {
-  const phase = phaseOf(job)
-  if (phase === 'done' || !phases.includes(phase) || !hasAddress(job)) return false
+  const phase = job.phase
+  if (!phases.includes(phase) || !hasAddress(job)) return false
   return onQueue && (onSchedule || (phase !== 'scheduled' && phase !== 'completed'))
 }
 

@@ -1,6 +1,5 @@
 // Counts and changes all jobs that match, through as many requests as that takes.
 
-import { printable } from '../../../../../shared/base/printable.ts'
 import type { ChangedJobs, ChangeJobsBody } from '../../../../../shared/protocol/rest/bulk-schemas.ts'
 import {
   type Change,
@@ -39,7 +38,7 @@ export function stateOf({ phases }: Bulk): StateFilter {
 
 function run(
   bulk: Bulk,
-  more: Pick<Change, 'dryRun' | 'append'>,
+  more: Pick<Change, 'dryRun'>,
   onProgress?: (sums: ChangeSums) => void,
   signal?: AbortSignal,
 ): Promise<ChangeSums> {
@@ -75,29 +74,17 @@ export function countMatches(bulk: Bulk, signal: AbortSignal): Promise<ChangeSum
   return run(bulk, { dryRun: true }, undefined, signal)
 }
 
-/** Resolves with the outcome in words. `append`: a dead job whose record is deleted is sent from its dead letter. */
-export async function changeMatches(
-  bulk: Bulk,
-  append: boolean,
-  onProgress: (text: string) => void,
-): Promise<string> {
+/** Resolves with the outcome in words. */
+export async function changeMatches(bulk: Bulk, onProgress: (text: string) => void): Promise<string> {
   const { done } = bulk.action
-  const { changed, spared, cancelled, staysDead, mayMiscount } = await run(
-    bulk,
-    append ? { append } : {},
-    sums => onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
+  const { changed, spared, cancelled, idTaken } = await run(bulk, {}, sums =>
+    onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
   )
-  const { deleted, unusable, idTaken, stalled } = staysDead
   return [
     `${some(changed, 'job')} ${done}.`,
-    mayMiscount && 'A leader has changed meanwhile, so that count may be off.',
     spared > 0 && `Left, since they are the next runs of job schedulers: ${count(spared)}.`,
     cancelled > 0 && `Left out, since their flows are cancelled: ${count(cancelled)}.`,
-    deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
     idTaken > 0 && `Still dead, since jobs with the same ids are unfinished: ${count(idTaken)}.`,
-    unusable > 0 &&
-      `Still dead, since their dead letters have no copy that the topic accepts, or their flows are no longer kept: ${count(unusable)}.`,
-    stalled !== null && `It has ended early: ${printable(stalled)}.`,
   ]
     .filter(Boolean)
     .join(' ')

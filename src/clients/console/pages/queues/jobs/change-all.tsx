@@ -6,7 +6,6 @@ import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/r
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { Facts, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
-import { Choice } from '../../../parts/fields.tsx'
 import { some } from '../../../text/numbers.ts'
 import { type Bulk, changeMatches, countMatches, isPurge, stateOf } from './all-matches.ts'
 
@@ -20,7 +19,6 @@ type Props = Closable & {
 export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
   const { action, phases, filter } = bulk
   const [found, setFound] = useState<ChangeSums>()
-  const [append, setAppend] = useState(false)
   const [progress, setProgress] = useState('')
   const counting = useWork()
   useEffect(() => {
@@ -35,8 +33,8 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
     <Dialog title={`${action.verb}: jobs of ${name}`} close={close}>
       <ActionForm
         verb={action.verb}
-        command={commandOf(bulk, append)}
-        run={() => changeMatches(bulk, append, setProgress).then(onDone)}
+        command={commandOf(bulk)}
+        run={() => changeMatches(bulk, setProgress).then(onDone)}
         isReady={found !== undefined}
         {...(action.name === 'remove' && { confirm: name })}
       >
@@ -51,14 +49,6 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
           <p key={text}>{`${text[0]!.toUpperCase()}${text.slice(1)}.`}</p>
         ))}
         <Problem error={counting.error} />
-        {action.name === 'retry' && phases.includes('dead') && !queue.isBullmq && (
-          <Choice
-            label="If retention has deleted the original of a job"
-            value={append ? 'append' : 'keep'}
-            set={chosen => setAppend(chosen === 'append')}
-            choices={{ keep: 'It stays dead', append: 'Send its dead letter as a new job' }}
-          />
-        )}
         <p role="status">{progress}</p>
       </ActionForm>
     </Dialog>
@@ -82,11 +72,10 @@ function matchFacts(bulk: Bulk): Record<string, string> {
   )
 }
 
-function commandOf(bulk: Bulk, append: boolean): string {
+function commandOf(bulk: Bulk): string {
   const { queue, action, phases, filter: { search, where, jobName, key, reason } = {} } = bulk
   const flags = { '--search': search, '--where': where, '--name': jobName, '--key': key, '--reason': reason }
   if (isPurge(bulk)) return commandLine('queue purge', [queue], { '--state': phases[0], '--yes': true })
-  if (append) return commandLine('queue redrive', [queue], { ...flags, '--append': true })
   return commandLine(`job ${action.name}`, [queue], {
     '--state': stateOf(bulk),
     ...flags,

@@ -8,13 +8,13 @@ const COMPARED_CHARACTERS = 100
 
 type Failure = { readonly text: string; readonly at?: number; readonly worker?: string | null }
 
-/** The failed attempts of a job with their stacks, the newest first. Of a plain job only the last one is known. */
+/** The failed attempts of a job with their stacks, the newest first. */
 export function Failures({ job }: { readonly job: FoundJob }): VNode | null {
   const failures = failuresOf(job)
   if (failures.length === 0) return null
   return (
     <>
-      <h2>{job.status === undefined ? 'Last failure' : 'Failures'}</h2>
+      <h2>Failures</h2>
       {failures.map(({ text, at, worker }, i) => (
         <div key={failures.length - i}>
           {at !== undefined && (
@@ -29,8 +29,7 @@ export function Failures({ job }: { readonly job: FoundJob }): VNode | null {
   )
 }
 
-function failuresOf({ status, reason }: FoundJob): Failure[] {
-  if (status === undefined) return reason === null ? [] : [{ text: inLines(reason) }]
+function failuresOf({ status }: FoundJob): Failure[] {
   // BullMQ keeps its stacks apart. Their number differs, as after a stall or a move from Redis.
   const stacks = stacksIn(status.fields.stacktrace)
   const failures = status.failures.toReversed().map(({ at, worker, reason }) => {

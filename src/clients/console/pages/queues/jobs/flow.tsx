@@ -2,11 +2,11 @@
 
 import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
+import { nameOfStatus } from '../../../../../shared/protocol/rest/found-job.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
-import { nameOfStatus } from '../../../../../shared/protocol/rest/tracked-as-found.ts'
 import { ofGroup, queueRequest, write } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Mark, Problem } from '../../../parts/basics.tsx'

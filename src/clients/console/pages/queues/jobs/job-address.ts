@@ -6,36 +6,33 @@ import type { Route } from '../../../state/route.ts'
 
 const POSITION = /^(\d{1,7}):(\d{1,15})$/
 
-/** `job`: an id, or a position such as `0:250`. `by`: it is an id or a run id, whatever it looks like. `letter`: where the search for its dead letter begins. */
+/** `job`: an id, or a position such as `0:250`. `by`: it is an id or a run id, whatever it looks like. */
 export type JobAddress = {
   readonly job: string
   readonly by: 'id' | 'run' | null
-  readonly letter?: string | undefined
 }
 
-/** Plain jobs may share an id, so their position names them. A tracked job gets another position with each retry. */
-export function addressOf({ id, runId, status, partition, offset, before }: FoundJob): JobAddress {
-  if (runId !== undefined && (partition ?? -1) < 0) return { job: runId, by: 'run' }
-  const isByPosition = offset !== null && (status === undefined || id === null)
-  if (isByPosition) return { job: `${partition}:${offset}`, by: null, letter: before }
-  const job = status?.id ?? id ?? ''
-  return { job, by: POSITION.test(job) ? 'id' : null }
+/** A user who may not read the job can name it by its position. */
+export function addressOf({ runId, status, partition, offset }: FoundJob): JobAddress {
+  if (runId !== undefined) return { job: runId, by: 'run' }
+  if (offset !== null) return { job: `${partition}:${offset}`, by: null }
+  return { job: status.id, by: POSITION.test(status.id) ? 'id' : null }
 }
 
-export function whichOf({ job, by, letter }: JobAddress): WhichJob {
+export function whichOf({ job, by }: JobAddress): WhichJob {
   if (by === 'run') return { runId: job }
   const [, partition, offset] = (by === null && POSITION.exec(job)) || []
   if (offset === undefined) return { id: job }
-  return { partition: Number(partition), offset: Number(offset), ...(letter && { before: letter }) }
+  return { partition: Number(partition), offset: Number(offset) }
 }
 
-export function addressIn({ job, by, letter }: Route['query']): JobAddress | null {
-  return job === undefined ? null : { job, by: by === 'id' || by === 'run' ? by : null, letter }
+export function addressIn({ job, by }: Route['query']): JobAddress | null {
+  return job === undefined ? null : { job, by: by === 'id' || by === 'run' ? by : null }
 }
 
 export function keyOf(found: FoundJob): string {
   const { job, by } = addressOf(found)
-  return `${found.topic ?? ''} ${by} ${job}`
+  return `${by} ${job}`
 }
 
 export function commandOf(verb: string, queue: string, found: FoundJob): string {

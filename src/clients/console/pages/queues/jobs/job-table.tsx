@@ -2,7 +2,6 @@ import type { ComponentChildren, VNode } from 'preact'
 import { counted } from '../../../../../shared/base/counted.ts'
 import { printable } from '../../../../../shared/base/printable.ts'
 import { KEY_LIMITS } from '../../../../../shared/base/queue-ranges.ts'
-import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import { Time } from '../../../parts/basics.tsx'
@@ -99,7 +98,7 @@ const KEY: Column<FoundJob> = {
 const PRIORITY: Column<FoundJob> = {
   title: 'Priority',
   is: 'number wide',
-  cell: ({ status }) => (status?.priority ? count(status.priority) : ''),
+  cell: ({ status }) => (status.priority ? count(status.priority) : ''),
 }
 
 /** Leaves out what none of the jobs has. */
@@ -118,10 +117,10 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
         ),
     },
     ...(jobs.some(({ name }) => name) ? [NAME] : []),
-    { title: 'State', cell: phaseOf },
+    { title: 'State', cell: ({ phase }) => phase },
     { title: 'When', is: 'wide', cell: whenOf },
     { title: 'Attempts', is: 'number wide', cell: ({ attempts }) => count(attempts) },
-    ...(jobs.some(({ status }) => status?.priority) ? [PRIORITY] : []),
+    ...(jobs.some(({ status }) => status.priority) ? [PRIORITY] : []),
     ...(jobs.some(({ record }) => record?.key != null) ? [KEY] : []),
     { title: 'Data', is: 'long minor wide', cell: job => lineOf(job.record?.value) },
     { title: 'Latest', is: 'wrap reason', cell: job => <div>{latestOf(job)}</div> },
@@ -129,7 +128,7 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
 }
 
 function whenOf({ diedAt, runningSince, dueAt, status, sentAt }: FoundJob): ComponentChildren {
-  const times = { died: diedAt, finished: status?.finishedAt, began: runningSince, due: dueAt, sent: sentAt }
+  const times = { died: diedAt, finished: status.finishedAt, began: runningSince, due: dueAt, sent: sentAt }
   const [what, at] = Object.entries(times).find(([, time]) => time != null) ?? []
   return (
     at != null && (
@@ -143,13 +142,13 @@ function whenOf({ diedAt, runningSince, dueAt, status, sentAt }: FoundJob): Comp
 /** The last that is known of its work: its result, its progress and worker, or its failure. */
 function latestOf(job: FoundJob): ComponentChildren {
   const { status, worker, reason } = job
-  if (phaseOf(job) === 'completed') return lineOf(status?.result)
+  if (job.phase === 'completed') return lineOf(status.result)
   const failure = printable(withoutStack(reason ?? ''))
-  if (phaseOf(job) === 'blocked') return `${whyBlocked(job)}${failure && `. Last failure: ${failure}`}`
+  if (job.phase === 'blocked') return `${whyBlocked(job)}${failure && `. Last failure: ${failure}`}`
   if (job.state !== 'running') return failure
   return (
     <>
-      {status?.progress != null && <Progress json={status.progress} />}{' '}
+      {status.progress != null && <Progress json={status.progress} />}{' '}
       <span class="faint">{printable(worker ?? '')}</span>
     </>
   )
@@ -165,6 +164,6 @@ const OF_KEY = {
 }
 
 function whyBlocked({ status }: FoundJob): string {
-  if (status?.children?.isWaiting) return `waits for ${counted(status.children.open, 'child', 'children')}`
-  return status?.keyLimitedBy ? OF_KEY[status.keyLimitedBy] : 'waits for earlier jobs of its key'
+  if (status.children?.isWaiting) return `waits for ${counted(status.children.open, 'child', 'children')}`
+  return status.keyLimitedBy ? OF_KEY[status.keyLimitedBy] : 'waits for earlier jobs of its key'
 }

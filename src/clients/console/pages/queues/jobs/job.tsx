@@ -1,8 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../../shared/base/printable.ts'
-import { NO_PARTITION } from '../../../../../shared/protocol/rest/job-limits.ts'
-import { phaseOf } from '../../../../../shared/protocol/rest/older-words.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../../../shared/protocol/rest/record-schemas.ts'
@@ -21,19 +19,19 @@ import { ChangeChosen } from './change-chosen.tsx'
 import { EditData, RunAgain } from './change-status.tsx'
 import { Failures } from './failures.tsx'
 import { Flow, JobLink } from './flow.tsx'
-import { addressOf, commandOf, type JobAddress, keyOf, titleOf, whichOf } from './job-address.ts'
+import { commandOf, type JobAddress, keyOf, titleOf, whichOf } from './job-address.ts'
 import { Progress } from './progress.tsx'
 
 const SHOWN_CHARACTERS = 64 * 1024
 /** The rest of the address is that of the list from which the job was opened. */
-const NO_JOB = { job: null, by: null, letter: null }
+const NO_JOB = { job: null, by: null }
 
 type Props = { readonly queue: QueueView; readonly rights: Rights }
 
 export function JobPage({ queue, rights, address }: Props & { readonly address: JobAddress }): VNode {
   const [asked, ask] = useState<{ readonly action: Action; readonly job: FoundJob } | null>(null)
   const [round, setRound] = useState(0)
-  // A search is too dear to be repeated. A status is not, and its job is followed by its id: a retry has another position.
+  // A job that was opened by its position is followed by its id, since a retry has another position.
   const [tracked, setTracked] = useState<JobStatus>()
   const which =
     tracked === undefined || address.by === 'run' ? whichOf(address) : { id: tracked.givenId ?? tracked.id }
@@ -43,7 +41,7 @@ export function JobPage({ queue, rights, address }: Props & { readonly address: 
     round,
   )
   useEffect(() => {
-    if (data?.jobs[0]?.status !== undefined) setTracked(data.jobs[0].status)
+    if (data?.jobs[0] !== undefined) setTracked(data.jobs[0].status)
   }, [data])
   useEffect(() => scrollTo(0, 0), [])
   const onDone = (): void => {
@@ -80,11 +78,6 @@ export function JobPage({ queue, rights, address }: Props & { readonly address: 
           onDone={() => setRound(round + 1)}
         />
       ))}
-      {data?.searchedBackTo != null && (
-        <p class="faint">
-          Records from before <Time at={data.searchedBackTo} /> were not searched.
-        </p>
-      )}
       {asked !== null && (
         <ChangeChosen
           queue={queue.name}
@@ -109,12 +102,9 @@ function OneJob({
   readonly ask: (action: Action) => void
   readonly onDone: () => void
 }): VNode {
-  const { status, record } = job
-  const name = status === undefined ? addressOf(job).job : titleOf(job)
-  const phase = phaseOf(job)
-  const ofStatus = status &&
-    rights.onQueue &&
-    rights.onSchedule && { queue: queue.name, id: status.id, onDone }
+  const { phase, status, record } = job
+  const name = titleOf(job)
+  const ofStatus = rights.onQueue && rights.onSchedule && { queue: queue.name, id: status.id, onDone }
   const data = record?.isCut === false && typeof record.value === 'string' ? record.value : null
   return (
     <section class="job" aria-label={`Job ${printable(name)}`}>
@@ -136,54 +126,42 @@ function OneJob({
       </div>
       <Facts of={timesOf(job)} />
       <Failures job={job} />
-      {status?.children && (
+      {status.children && (
         <Flow queue={queue.name} status={status} mayChange={Boolean(ofStatus)} onDone={onDone} />
       )}
       <Text title="Data" content={record?.value} />
-      <Text title="Result" content={status?.result} />
-      <Text title="Why its result was not stored" content={status?.resultError} />
-      {status !== undefined && status.logLines > 0 && <Log queue={queue.name} status={status} />}
-      {queue.isBullmq && <Text title="Options" content={status?.fields.opts} />}
+      <Text title="Result" content={status.result} />
+      <Text title="Why its result was not stored" content={status.resultError} />
+      {status.logLines > 0 && <Log queue={queue.name} status={status} />}
+      {queue.isBullmq && <Text title="Options" content={status.fields.opts} />}
       <Command line={commandOf('show', queue.name, job)} />
     </section>
   )
 }
 
-function factsOf(
-  job: FoundJob,
-  { topics, settings, isBullmq }: QueueView,
-): Record<string, ComponentChildren> {
-  const { name, partition, offset, attempts, status, record, topic = topics[0] } = job
-  const phase = phaseOf(job)
-  const position = `${partition}:${offset}`
-  const worker = job.worker ?? status?.worker
-  const attemptsMax = status?.attemptsMax ?? (isBullmq ? undefined : settings?.attempts)
+function factsOf(job: FoundJob, { settings, isBullmq }: QueueView): Record<string, ComponentChildren> {
+  const { name, phase, attempts, status, record } = job
+  const worker = job.worker ?? status.worker
+  const attemptsMax = status.attemptsMax ?? (isBullmq ? undefined : settings?.attempts)
   return {
     State:
       phase === 'dead' ? (
         <Mark look="AT_RISK">dead</Mark>
-      ) : status?.children?.isWaiting ? (
+      ) : status.children?.isWaiting ? (
         'blocked by its children'
       ) : (
         phase
       ),
-    ...(status?.holdsKey && { 'Holds its key': 'until it is retried or removed' }),
+    ...(status.holdsKey && { 'Holds its key': 'until it is retried or removed' }),
     ...(job.runId && { 'Run id': printable(job.runId) }),
-    ...(status?.parent && { Parent: <JobLink job={status.parent} /> }),
+    ...(status.parent && { Parent: <JobLink job={status.parent} /> }),
     ...(name && { Name: printable(name) }),
-    ...(attempts !== null && {
-      Attempts: `${count(attempts)}${attemptsMax ? ` of ${count(attemptsMax)}` : ''}`,
-    }),
-    ...(status?.stalls && { 'Expired locks': count(status.stalls) }),
-    ...(status?.priority && { Priority: count(status.priority) }),
-    ...(status?.progress != null && { Progress: <Progress json={status.progress} /> }),
+    Attempts: `${count(attempts)}${attemptsMax ? ` of ${count(attemptsMax)}` : ''}`,
+    ...(status.stalls && { 'Expired locks': count(status.stalls) }),
+    ...(status.priority && { Priority: count(status.priority) }),
+    ...(status.progress != null && { Progress: <Progress json={status.progress} /> }),
     ...(worker != null && { Worker: printable(worker) }),
     ...(record?.key != null && { Key: lineOf(record.key) }),
-    ...(offset !== null &&
-      partition !== NO_PARTITION &&
-      topic !== undefined && {
-        Record: <a href={href(['topics', topic], { record: position })}>{position}</a>,
-      }),
   }
 }
 
@@ -194,8 +172,8 @@ function timesOf({
   diedAt,
   status,
 }: FoundJob): Record<string, ComponentChildren> {
-  const startedAt = runningSince ?? status?.startedAt
-  const finishedAt = diedAt ?? status?.finishedAt
+  const startedAt = runningSince ?? status.startedAt
+  const finishedAt = diedAt ?? status.finishedAt
   const endedAt = runningSince === null ? finishedAt : Date.now()
   const times = {
     Sent: sentAt,
@@ -209,7 +187,7 @@ function timesOf({
         at == null ? [] : [[title, <When key={title} at={at} />]],
       ),
     ),
-    ...(startedAt != null && sentAt != null && { 'Began after': span(Math.max(0, startedAt - sentAt)) }),
+    ...(startedAt != null && { 'Began after': span(Math.max(0, startedAt - sentAt)) }),
     ...(startedAt != null && endedAt != null && { 'Run time': span(Math.max(0, endedAt - startedAt)) }),
   }
 }

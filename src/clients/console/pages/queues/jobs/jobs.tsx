@@ -102,7 +102,7 @@ function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNod
       )}
       {page.jobs.length === 0 ? (
         <Empty>
-          <p>{emptyText(queue, matches, page.next !== null, after !== undefined)}</p>
+          <p>{emptyText(matches, page.next !== null, after !== undefined)}</p>
         </Empty>
       ) : (
         <>
@@ -187,18 +187,9 @@ function OfAll({
   )
 }
 
-function emptyText(
-  { letterTopic, tracked }: QueueView,
-  { state, filter }: Matches,
-  hasMore: boolean,
-  isLaterPage: boolean,
-): string {
+function emptyText({ state, filter }: Matches, hasMore: boolean, isLaterPage: boolean): string {
   if (hasMore) return 'None of the jobs that were searched so far matches.'
   if (isLaterPage) return 'There are no more jobs.'
   if (filter !== undefined) return 'No job matches.'
-  if (state === 'completed' && tracked === undefined)
-    return 'Only a job that is sent with track: true is remembered when it has completed.'
-  if (state === 'dead' && letterTopic === null && tracked === undefined)
-    return 'This queue has no dead-letter queue: a job is dropped after its last attempt.'
   return state === 'all' ? 'The queue has no jobs.' : `No job is ${state}.`
 }

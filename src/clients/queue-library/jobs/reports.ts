@@ -1,0 +1,98 @@
+// What the handler of a job tells: its progress, log lines, new data, and at last its result.
+
+import { firstCharacters } from '../../../shared/base/characters.ts'
+import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import {
+  resultFault,
+  STATUS_LIMITS,
+  unstoredResultReason,
+} from '../../../shared/protocol/rest/status-limits.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
+import { shown } from '../checks.ts'
+import { invalid, QueueError, textOf } from '../errors.ts'
+import { type Codec, contentOfValue, jsonIfAny, jsonOf } from '../job-value.ts'
+import type { Job } from '../types.ts'
+import type { Verdict } from '../verdicts.ts'
+import type { JobCalls } from './job-calls.ts'
+
+export type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
+
+export class Reports implements Reporting {
+  /** Resolves when all so far are stored or refused. */
+  sent: Promise<unknown> | undefined
+  readonly #calls: JobCalls
+  readonly #job: { readonly id: string; readonly lock: number }
+  readonly #report: (error: unknown) => void
+  readonly #codec: Codec
+
+  constructor(
+    { calls, codec }: { readonly calls: JobCalls; readonly codec: Codec },
+    { id, lock }: JobStatus,
+    report: (error: unknown) => void,
+  ) {
+    this.#calls = calls
+    this.#codec = codec
+    this.#job = { id, lock: lock! }
+    this.#report = report
+  }
+
+  readonly progress = (value: unknown): Promise<void> =>
+    this.#send(() => ({
+      update: {
+        ...this.#job,
+        progress: within('progress', jsonOf(value, this.#codec.isLossy), STATUS_LIMITS.progressLength),
+      },
+    }))
+
+  readonly log = (line: string): Promise<void> =>
+    this.#send(() => {
+      if (typeof line !== 'string') throw invalid(`the line is ${shown(line)}; expected a text`)
+      return { log: { ...this.#job, line: within('line', line, STATUS_LIMITS.logLength) } }
+    })
+
+  readonly update = (value: unknown): Promise<void> =>
+    this.#send(() => ({ update: { ...this.#job, value: contentOfValue(value, this.#codec) } }))
+
+  #send(changeOf: () => Change): Promise<void> {
+    const sending = (async () => void (await this.#calls.change(changeOf())))()
+    // Handlers seldom await their progress, and its failure must not end their process.
+    this.sent = Promise.all([this.sent, sending.catch(this.#report)]).then(() => {})
+    return sending
+  }
+}
+
+function within(what: string, text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  throw new QueueError(
+    'MESSAGE_TOO_LARGE',
+    `the ${what} has ${text.length} characters; the limit is ${lengthMax}. Store large data elsewhere, and tell its address`,
+  )
+}
+
+/** `report` hears why a result cannot be stored. */
+export function verdictOf(
+  returned: unknown,
+  { queue, codec }: { readonly queue: string; readonly codec: Codec },
+  job: ReceivedJob,
+  report: (error: unknown) => void,
+): Verdict {
+  try {
+    const json = jsonIfAny(returned, codec.isLossy)
+    if (json === undefined) return { type: 'accept' }
+    const fault = resultFault(queue, json, job.resultBytesMax)
+    if (fault !== null) throw new QueueError('MESSAGE_TOO_LARGE', fault)
+    return { type: 'complete', result: json }
+  } catch (cause) {
+    report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(cause)), { cause }))
+    return verdictWithoutResult(job.status.parent !== undefined, cause)
+  }
+}
+
+/** A child fails without its result, since its parent would miss that. */
+export function verdictWithoutResult(isChild: boolean, cause: unknown): Verdict {
+  const why = firstCharacters(textOf(cause), STATUS_LIMITS.reasonLength).toWellFormed()
+  return isChild
+    ? { type: 'reject', reason: unstoredResultReason(why) }
+    : { type: 'complete', resultError: why }
+}

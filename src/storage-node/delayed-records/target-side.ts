@@ -1,0 +1,81 @@
+/** What the leader of a partition tells the schedules whose target it is. */
+
+import { timeoutOf, within } from '../../shared/io/clock.ts'
+import { nextTurn } from '../../shared/io/in-steps.ts'
+import { markerBatch } from '../../shared/protocol/kafka/end-marker.ts'
+import { headerOf, isControl, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
+import type { RequestIn, ResponseIn } from '../../shared/protocol/peers/message.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { LocalPartition } from '../broker/local-partition.ts'
+import { isLoadedSoon } from '../broker/partition-reads.ts'
+import { COMMIT_TIMEOUT_MS, UNKNOWN } from '../broker/peer-client.ts'
+
+/** One request searches this much. The schedule asks again for the rest. */
+const SEARCH = { reads: 64, bytesEach: 1024 * 1024 }
+
+type Asked = RequestIn<typeof messages.settleBatch>
+type Settled = ResponseIn<typeof messages.settleBatch>
+
+const NOT_NOW: Settled = { result: UNKNOWN, offset: -1 }
+
+export function serveTargets(broker: Broker): void {
+  const ledOf = ({ topicId, partition }: Pick<Asked, 'topicId' | 'partition'>): LocalPartition | null => {
+    const led = broker.led(broker.clusterView.image.topicById(topicId), partition)
+    return 'refused' in led ? null : led.held
+  }
+  broker.peers.serve(messages.showTargetEnd, async asked => ({ end: ledOf(asked)?.highWatermark ?? -1 }))
+  broker.peers.serve(messages.settleBatch, async asked => {
+    const held = ledOf(asked)
+    return held === null ? NOT_NOW : settle(broker, held, asked)
+  })
+}
+
+async function settle(broker: Broker, held: LocalPartition, asked: Asked): Promise<Settled> {
+  const { producerId, producerEpoch } = asked
+  const { leaderEpoch } = held
+  // A partition forgets a producer after a day, and sooner if it has too many. Its log still tells.
+  const isForgotten = held.producerStatus(producerId).epoch < 0
+  const found = isForgotten ? await search(broker, held, asked) : null
+  if (!held.isLeader || held.leaderEpoch !== leaderEpoch) return NOT_NOW
+  if (found !== null && found.result !== 'appended') return found
+
+  // The batch may have arrived during the search. From here to the fence nothing else is appended.
+  const offset = found?.offset ?? held.firstOffsetOf(producerId, producerEpoch)
+  if (offset !== null)
+    return (await isCommitted(broker, held, offset + 1)) ? { result: 'appended', offset } : NOT_NOW
+  if (broker.writeFault !== null) return NOT_NOW
+  // The marker of an aborted transaction fences the epochs before its own, at every later leader too. No consumer gets it.
+  const fence = { producerId, producerEpoch: producerEpoch + 1, coordinatorEpoch: 0, isCommitted: false }
+  const fenced = held.appendAsLeader(markerBatch(fence, broker.clock.epoch()))
+  const isFenced = fenced.kind === 'appended' && (await isCommitted(broker, held, fenced.endOffset))
+  return isFenced ? { result: 'fenced', offset: -1 } : NOT_NOW
+}
+
+/** Null: the log does not have the batch. */
+async function search({ clock }: Broker, held: LocalPartition, asked: Asked): Promise<Settled | null> {
+  const { end, highWatermark } = held
+  let offset = asked.fromOffset
+  for (let reads = 0; reads < SEARCH.reads; reads++) {
+    offset = Math.max(offset, held.start)
+    if (offset >= end) return null
+    const read = await held.readNow({ offset, bytesMax: SEARCH.bytesEach, upTo: 'logEnd', passesGaps: true })
+    if (read.kind === 'later' && (await isLoadedSoon(read, clock))) continue
+    if (read.kind !== 'records') break
+    for (const batch of read.batches) {
+      const { producerId, producerEpoch, baseOffset } = headerOf(batch)
+      if (producerId === asked.producerId && producerEpoch === asked.producerEpoch && !isControl(batch))
+        return { result: 'appended', offset: baseOffset }
+    }
+    if (read.batches.length === 0) return null
+    offset = lastOffsetOf(read.batches.at(-1)!) + 1
+    await nextTurn(clock)
+  }
+  // The next leader may have other records behind the high watermark.
+  return { result: 'searching', offset: Math.max(asked.fromOffset, Math.min(offset, highWatermark)) }
+}
+
+function isCommitted({ clock }: Broker, held: LocalPartition, end: number): Promise<boolean> {
+  const committing = new Promise<boolean>(resolve => held.whenCommitted(end, resolve))
+  return within(committing, timeoutOf(clock, COMMIT_TIMEOUT_MS), clock, false)
+}

@@ -1,0 +1,233 @@
+import type { Soon } from '../../../shared/base/soon.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { FlowCounts } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import { hashOf } from '../log/job-keys.ts'
+import { logOfQueue } from '../log/log-of-queue.ts'
+import type { Routine } from '../log/routine.ts'
+import type { Family, Link } from '../rules/family.ts'
+import { familyOf, isLive, isUnborn, linkIndexOf } from '../rules/table/link-rows.ts'
+import type { Row } from '../rules/table/status-table.ts'
+import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
+import { linkName, queueHashOf } from '../store/changes/flow-rows.ts'
+import type { Outgoing } from '../store/effects.ts'
+import type { Store } from '../store/store.ts'
+import type { OpenTransaction, Transaction, Written } from '../store/transaction.ts'
+import type { InboxParts } from './inbox.ts'
+import { Inbox } from './inbox.ts'
+import { type AskForCapacity, KeyCapacity } from './key-capacity.ts'
+import { carryOutOrders } from './orders.ts'
+import type { Carry } from './outbox.ts'
+import { Outbox } from './outbox.ts'
+import type { ShortWayParts } from './short-way.ts'
+import { deliverWithinQueue } from './short-way.ts'
+import { Staging } from './staging.ts'
+
+const WATCH_MS = 1_000
+/** An operator may have deleted the records of a schedule, of which no metadata tells. */
+const RECHECK_MS = 600_000
+/** A request waits so long for the queues that have to hear of it. */
+const DELIVERY_MS = 1_000
+const FAULTS_TOLD = 10
+
+export type FlowsParts = Omit<InboxParts, 'store' | 'staging' | 'isConfirmed'> & {
+  readonly carry: Carry
+  readonly askForCapacity: AskForCapacity
+  /** Waits a moment for what the leader of a schedule has to tell other queues. */
+  readonly flush: (schedule: Topic) => Promise<unknown>
+}
+
+/** What the leader of a schedule does for flows. No client has to stay alive for them. */
+export class Flows {
+  readonly staging: Staging
+  readonly inbox: Inbox
+  readonly keyCapacity: KeyCapacity
+  readonly #store: Store
+  readonly #parts: FlowsParts
+  /** By the names of the other queues. */
+  readonly #outboxes = { links: new Map<string, Outbox>(), reports: new Map<string, Outbox>() }
+  /** The leader of each queue with children, and since when its confirmations count. */
+  readonly #leaders = new Map<string, { readonly name: string; readonly since: number }>()
+  readonly #upkeep: Routine
+  readonly #orders: Routine
+  /** False: the links that earlier leaders have left are not all due yet, so none counts as confirmed. */
+  #isLoaded: boolean
+
+  constructor(store: Store, parts: FlowsParts) {
+    const { table, broker } = store
+    this.#store = store
+    this.#parts = parts
+    this.staging = new Staging(store)
+    this.keyCapacity = new KeyCapacity(store, parts.askForCapacity)
+    const { isConfirmed } = this.#shortWay
+    this.inbox = new Inbox({ ...parts, store, staging: this.staging, isConfirmed })
+    this.#upkeep = store.routine(broker.clock, () => this.#keepUp())
+    this.#orders = store.routine(broker.clock, () => carryOutOrders(store, link => this.#isConfirmed(link)))
+    this.#isLoaded = table.count('links') + table.count('reports') === 0
+    if (!this.#isLoaded || table.count('unborn') > 0) void this.#upkeep.run()
+    if (table.count('orders') > 0) void this.#orders.run()
+  }
+
+  stop(): void {
+    for (const outbox of this.#allOutboxes) outbox.stop()
+  }
+
+  get #allOutboxes(): Outbox[] {
+    return [...this.#outboxes.links.values(), ...this.#outboxes.reports.values()]
+  }
+
+  #outboxFor(about: Outgoing['about'], queue: string): Outbox {
+    const known = this.#outboxes[about].get(queue)
+    if (known !== undefined) return known
+    const outbox = new Outbox(this.#store, this.#parts.carry, about, queue)
+    this.#outboxes[about].set(queue, outbox)
+    if (about === 'links') this.#noteLeader(queue)
+    return outbox
+  }
+
+  /** Confirmations are only in memory, so each leader gets its own. */
+  #isConfirmed(link: Link, transaction?: Transaction): boolean {
+    const [high] = hashOf('link', linkName(link))
+    return (
+      this.#isLoaded &&
+      !this.#outboxes.links.get(link.queue)?.has(high) &&
+      !transaction?.effects.of('outgoing').some(one => one.high === high)
+    )
+  }
+
+  /** Called at the end of each transaction. */
+  beforeAppend(transaction: OpenTransaction): Soon<void> {
+    return deliverWithinQueue(transaction, this.#shortWay)
+  }
+
+  readonly #shortWay: ShortWayParts = {
+    isConfirmed: (link, transaction) => this.#isConfirmed(link, transaction),
+    isDue: ({ about, queue, high }) => this.#outboxFor(about, queue).has(high),
+  }
+
+  /** Called after each transaction. */
+  written({ effects }: Written): void {
+    let outgoing = effects.of('outgoing')
+    if (outgoing.length > 0) outgoing = [...new Set(outgoing).difference(new Set(effects.of('delivered')))]
+    const { table } = this.#store
+    if (outgoing.length > 0) this.#send(outgoing)
+    if (table.count('orders') > 0) void this.#orders.run()
+    if (table.count('links') + table.count('unborn') > 0) this.#upkeep.runWithin(WATCH_MS)
+  }
+
+  #send(all: readonly Outgoing[]): void {
+    const outboxes = new Set<Outbox>()
+    for (const { about, queue, high, isNew } of all) {
+      const outbox = this.#outboxFor(about, queue)
+      outbox.add(high, isNew)
+      outboxes.add(outbox)
+    }
+    for (const outbox of outboxes)
+      if (outbox.error === null) void outbox.routine.run()
+      else outbox.routine.runWithin(WATCH_MS)
+  }
+
+  /** Resolves when the links of deleted parents are gone, and all other orders are carried out. */
+  async ordersDone(): Promise<void> {
+    if (this.#store.table.count('orders') > 0) await this.#orders.run()
+  }
+
+  /** Waits a moment until the other queues have heard of all that is committed, down to the last level of these families. */
+  async delivered(families: readonly Family[] = []): Promise<void> {
+    const { broker } = this.#store
+    const end = broker.clock.monotonic() + timeoutOf(broker.clock, DELIVERY_MS)
+    const levels = families.reduce((most, { levels }) => Math.max(most, levels), 1)
+    const queues = [...new Set(families.flatMap(({ queues }) => queues))]
+    const all = async (): Promise<void> => {
+      await this.ordersDone()
+      await Promise.all(this.#allOutboxes.map(outbox => outbox.flushed()))
+      for (let level = 1; level < levels && broker.clock.monotonic() < end; level++) {
+        const schedules = queues.flatMap(queue => logOfQueue(broker.clusterView.image, queue) ?? [])
+        await Promise.all(schedules.map(this.#parts.flush))
+      }
+    }
+    await within(all(), end - broker.clock.monotonic(), broker.timeouts, undefined)
+  }
+
+  /** For those who watch a queue. Undefined: it has nothing to do with flows now. */
+  async counts(): Promise<FlowCounts | undefined> {
+    const store = this.#store
+    const { table, schedule } = store
+    if (table.count('blocked') + table.count('links') + table.count('reports') === 0) return undefined
+    const first = await store.statusAt(table.first('blocked'))
+    const unsent = Object.values(this.#outboxes)
+      .flatMap(all => [...all])
+      .flatMap(([queue, { size: count, error: reason, isOrphaned }]) =>
+        reason === null || isOrphaned || count === 0 ? [] : { queue, count, reason },
+      )
+    return {
+      parents: table.count('blocked'),
+      children: table.count('links'),
+      oldestParentMs: Math.max(0, schedule.now - (first?.availableAt ?? schedule.now)),
+      unsent: unsent.slice(0, FAULTS_TOLD),
+    }
+  }
+
+  /** Returns whether it is another than before. */
+  #noteLeader(queue: string): boolean {
+    const { clock, clusterView } = this.#store.broker
+    const { image } = clusterView
+    const schedule = logOfQueue(image, queue)
+    const name = schedule === null ? '' : `${schedule.id} ${image.partition(schedule.rows[0]!).leaderEpoch}`
+    const known = this.#leaders.get(queue)
+    if (known?.name === name && clock.monotonic() < known.since + RECHECK_MS) return false
+    this.#leaders.set(queue, { name, since: clock.monotonic() })
+    return true
+  }
+
+  /** Either schedule may have been restored to another moment than the other. So after a change of a leader all links are sent again. */
+  async #keepUp(): Promise<number> {
+    const store = this.#store
+    const { table } = store
+    if (!this.#isLoaded) await store.writeMany(() => this.#load())
+    const changed = [...this.#leaders.keys()].filter(queue => this.#noteLeader(queue))
+    if (changed.length > 0)
+      this.#send(this.#liveLinks(new Map(changed.map(queue => [queueHashOf(queue), queue]))))
+    if (table.count('unborn') > 0) await this.staging.discard()
+    return table.count('links') > 0 ? WATCH_MS : Number.POSITIVE_INFINITY
+  }
+
+  /** To be called within a transaction. */
+  async #load(): Promise<void> {
+    const store = this.#store
+    const { table } = store
+    const reports = table.slice('reports')
+    const names = new Map<number, string>()
+    for (const row of [...reports, ...table.slice('links')]) {
+      if (names.has(row.keyHash!)) continue
+      const stored = await store.valueAt<StoredLink | StoredReport>(
+        row,
+        row.list === 'links' ? 'link' : 'report',
+      )
+      if (stored !== undefined)
+        names.set(row.keyHash!, 'outcome' in stored ? stored.parent.queue : stored.queue)
+    }
+    this.#send([...outgoingOf('reports', reports, names), ...this.#liveLinks(names)])
+    this.#isLoaded = true
+  }
+
+  /** `names`: of the queues that are meant, by their hashes. */
+  #liveLinks(names: ReadonlyMap<number, string>): Outgoing[] {
+    const { table } = this.#store
+    const rows = table
+      .slice('links')
+      .filter(row => isLive(row) && !isUnborn(table, familyOf(row), linkIndexOf(row)))
+    return outgoingOf('links', rows, names)
+  }
+}
+
+function outgoingOf(
+  about: Outgoing['about'],
+  rows: readonly Row[],
+  names: ReadonlyMap<number, string>,
+): Outgoing[] {
+  return rows.flatMap(({ id, keyHash }) => {
+    const queue = names.get(keyHash!)
+    return queue === undefined ? [] : { about, queue, high: id[0], isNew: false }
+  })
+}

@@ -1,0 +1,142 @@
+import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import { branchBelow } from '../rules/family.ts'
+import { capacityCheck, spareRowsOf } from '../store/capacity.ts'
+import type { ChangeContext, NewParent, Staged } from '../store/changes/children.ts'
+import { asNewParent } from '../store/changes/children.ts'
+import { tooLarge } from '../store/changes/requests.ts'
+import { childOf } from '../store/find-job.ts'
+import type { Store } from '../store/store.ts'
+import type { Transaction } from '../store/transaction.ts'
+import { takeChild, takeOrder } from './child-side.ts'
+import type { Staging } from './staging.ts'
+import type { IsConfirmed } from './take-report.ts'
+import { takeReport } from './take-report.ts'
+
+/** The session of a queue that has been silent for so long is forgotten. No request is on its way for that long. */
+const SESSION_MS = 7 * 86_400_000
+const NOT_BEGUN = ['ready', 'prioritized', 'scheduled'] as const
+
+export type Carried = Omit<RequestIn<typeof messages.carryFlows>, 'topicId'>
+export type CarryResponse = NonNullable<ResponseIn<typeof messages.carryFlows>>
+type Session = { readonly session: string; readonly sequence: number }
+type Item<Type> = Extract<FlowItem, { readonly type: Type }>
+
+export type InboxParts = {
+  readonly store: Store
+  readonly staging: Staging
+  readonly isConfirmed: IsConfirmed
+}
+
+/** Takes what the leaders of other queues, and this one, say about flows. */
+export class Inbox {
+  readonly #parts: InboxParts
+
+  constructor(parts: InboxParts) {
+    this.#parts = parts
+  }
+
+  async take(request: Carried): Promise<CarryResponse> {
+    const { store } = this.#parts
+
+    const results = new Map<FlowItem, FlowResult>()
+    const known = await store.committed(async () => {
+      await this.#takeAll(request, results)
+      return store.valueAt<Session>(store.rowOf('session', sessionName(request)))
+    })
+    const isTaken = request.items.length > 0 && results.size === request.items.length
+    return { session: known?.session ?? '', results: isTaken ? [...results.values()] : null }
+  }
+
+  async #takeAll(request: Carried, results: Map<FlowItem, FlowResult>): Promise<void> {
+    const { store, staging } = this.#parts
+    const { items, from } = request
+    let isFenced = false
+    const takeEach = async (some: readonly FlowItem[], staged?: Staged): Promise<void> => {
+      const taken = new Map<FlowItem, FlowResult | null>()
+      await store.writeEach(
+        some,
+        (transaction, item) => {
+          if (!enter(transaction, request)) return null
+          const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
+          const context = {
+            takeRows: capacityCheck(transaction, () => this.#roomFor(isParent)),
+            staged,
+          }
+          return this.#takeOne(transaction, from, item, context)
+        },
+        (item, result) => void taken.set(item, result),
+        staged === undefined,
+      )
+      isFenced ||= [...taken.values()].includes(null)
+      // An item that fits into no write has not raised the fence.
+      if (taken.size < some.length)
+        isFenced ||= !(await store.write(transaction => enter(transaction, request)))
+      for (const item of isFenced ? [] : some) {
+        const result = taken.get(item) ?? { refused: tooLarge(store).error!.message }
+        results.set(item, result)
+        if (item.type === 'add' && typeof result === 'object' && 'refused' in result)
+          store.keys.expected.dropHeld(item.jobs ?? [])
+      }
+    }
+
+    let small: FlowItem[] = []
+    for (const item of items) {
+      const [job, ...descendants] = (item.type === 'add' && item.jobs) || []
+      if (!staging.isNeeded(descendants, job?.value)) {
+        small.push(item)
+        continue
+      }
+      await takeEach(small)
+      small = []
+      const above = (item as Item<'add'>).parent
+      const parent = (transaction: Transaction): NewParent | undefined =>
+        childOf(transaction, item.id, { queue: from, token: above.token })
+          ? undefined
+          : asNewParent(item.id, job!, branchBelow(above))
+      await staging.with({ descendants, parent, spareRows: spareRowsOfParents(store) }, staged =>
+        takeEach([item], staged),
+      )
+    }
+    await takeEach(small)
+  }
+
+  #roomFor(isParent: boolean): number {
+    const { store } = this.#parts
+    const { capacity } = store
+    if (isParent) return capacity() + spareRowsOfParents(store)
+    const { table } = store
+    const waiting = NOT_BEGUN.reduce((sum, list) => sum + table.count(list), 0)
+    return Math.max(capacity() + store.spareRows, spareRowsOf(store, waiting))
+  }
+
+  #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): FlowResult {
+    if (item.type === 'report') return takeReport(transaction, from, item, this.#parts.isConfirmed)
+    return item.type === 'add'
+      ? takeChild(transaction, from, item, context)
+      : takeOrder(transaction, from, item)
+  }
+}
+
+/** Children that are parents get only half, so the jobs for which they wait always get in. */
+function spareRowsOfParents({ spareRows }: Store): number {
+  return spareRows / 2
+}
+
+function sessionName({ about, from }: Carried): string {
+  return `${about} ${from}`
+}
+
+/** Returns false if a later request has come first. No request is sent twice, so one with the same number is this one. */
+function enter(transaction: Transaction, request: Carried): boolean {
+  const { session, sequence, replaces } = request
+  const known = transaction.row<Session>('session', sessionName(request))
+  if (known?.session === session ? sequence < known.sequence : replaces !== (known?.session ?? ''))
+    return false
+  if (known?.session !== session || known.sequence !== sequence) {
+    const placing = { list: 'notes', sortKey: transaction.now + SESSION_MS } as const
+    transaction.setRow('session', sessionName(request), { session, sequence } satisfies Session, placing)
+  }
+  return true
+}

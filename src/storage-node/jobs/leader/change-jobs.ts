@@ -1,0 +1,100 @@
+// A request that changes jobs, from its arrival at the leader to its response. `job-store/changes/` has what each change does.
+
+import type { Changed } from '../../../shared/protocol/peers/leader-messages.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
+import { withStagedLinks } from '../flows/staging.ts'
+import type { Family } from '../rules/family.ts'
+import { rowsBelow } from '../rules/flow-rows-needed.ts'
+import type { ChangeRequest } from '../store/changes/requests.ts'
+import { applyRequest, mayJoin } from '../store/changes/requests.ts'
+import { ALONE } from '../store/store.ts'
+import type { OpenTransaction } from '../store/transaction.ts'
+import type { TakeRequest } from '../workers/assigner.ts'
+import type { JobLeader } from './job-leader.ts'
+
+type Asked = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
+
+/** `families`: set if other jobs of a flow have to hear of it. */
+type Made = { readonly changed: Changed; readonly families: readonly Family[] | undefined }
+
+export async function changeJobs(
+  leader: JobLeader,
+  { body, call = '', omitsHeaders = false, faults, reach, by }: Asked,
+): Promise<Changed> {
+  const { store, flows, dispatch } = leader
+  const { changes } = body
+  const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
+  if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(leader, changes))
+  const raising = changes.some(({ add }) => add?.key != null) && dispatch.barriers.raise()
+  if (raising) await raising
+  const capacity = flows.keyCapacity.isNeededBy(changes)
+    ? await flows.keyCapacity.take({ body, faults })
+    : undefined
+  const loading = changes.some(({ add }) => add) ? store.keys.expected.load() : null
+  if (loading !== null) await loading
+
+  const request = { body, faults, reach, by, capacity }
+  const { changed, families } = await store.committed(() => make(leader, request, { call, omitsHeaders }))
+  for (const { duplicateOf } of changed.results) leader.duplicates += Number(duplicateOf !== undefined)
+  if (families !== undefined) await flows.delivered(families)
+  return changed
+}
+
+async function make(
+  { store, dispatch, flows, history }: JobLeader,
+  request: ChangeRequest,
+  asker: Pick<TakeRequest, 'call' | 'omitsHeaders'>,
+): Promise<Made> {
+  const { body } = request
+  const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
+  let taking: Promise<Taken> | undefined
+  let families: readonly Family[] | undefined
+  const work = async (transaction: OpenTransaction, part: ChangeRequest): Promise<Changed | typeof ALONE> => {
+    const { effects } = transaction
+    const since = effects.length
+    const changed = await applyRequest(transaction, part)
+    if (changed === ALONE) return ALONE
+    const own = effects.of('family', since)
+    if (own.length + effects.of('outgoing', since).length > 0) families = own
+    const result = changed.results[takeAt]
+    if (result !== undefined && result.error === undefined)
+      taking = dispatch.takeWith(transaction, { take: body.changes[takeAt]!.take!, ...asker })
+    return changed
+  }
+  const changed = await withStagedLinks(flows.staging, request, part =>
+    store.writeMany(transaction => work(transaction, part), mayJoin(part)),
+  )
+
+  for (const [i, { error }] of changed.results.entries())
+    if (error !== undefined) dispatch.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
+  // The repeat of a request has the results of its first time, and adds nothing.
+  if (request.capacity !== undefined)
+    await request.capacity.settle(families === undefined ? [] : changed.results)
+  const taken = taking && (await taking)
+  if (history.isTrimAsked) await history.trimAsAsked()
+  return {
+    changed: taken ? { ...changed, results: changed.results.with(takeAt, { taken }) } : changed,
+    families,
+  }
+}
+
+/** A flow that cannot fit even when all finished jobs have given way is refused, and must not cost the queue its history first. */
+function rowsThatMayFit({ store }: JobLeader, changes: readonly Change[]): number {
+  const most = store.passingRows()
+  return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows <= most ? rows : 0), 0)
+}
+
+function rowsOfChange({ add, attach, end }: Change): number {
+  return Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants)
+}
+
+/** Counts the rows that these descendants will need in the queue of their root. */
+export function rowsOf(descendants: readonly Descendant[] | undefined): number {
+  return descendants === undefined
+    ? 0
+    : descendants.filter(({ under }) => under === undefined).length + rowsBelow(descendants)
+}

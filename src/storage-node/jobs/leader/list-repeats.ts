@@ -1,0 +1,132 @@
+// One list of all that repeats in a schedule: its own repeating jobs, and the job schedulers of BullMQ.
+
+import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
+import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
+import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import { NotLeaderOrNotReady, unlessNotReady } from '../log/not-ready.ts'
+import { repeatNameIn } from '../log/own-records.ts'
+import type { ScheduleLeader } from '../log/schedule-leader.ts'
+import { nextUnlessPaused } from '../repeating/repeat-rules.ts'
+import type { Repeat } from '../repeating/repeating-jobs.ts'
+import { runsFrom } from '../repeating/times/run-times.ts'
+import type { FoundScheduler } from '../store/reads/job-schedulers.ts'
+import { LISTED_BYTES } from '../store/reads/views.ts'
+import type { LedSchedule } from './led-schedule.ts'
+
+const RUNS_SHOWN = 3
+
+type Request = RequestIn<typeof messages.listRepeats>
+type Listed = { readonly view: RepeatView; readonly hash: number; readonly bytes: number }
+
+/** Null: not now. */
+export function listRepeats(led: LedSchedule, request: Request): Promise<RepeatList | null> {
+  led.schedule.followStart()
+  return unlessNotReady(pageOf(led, request), null)
+}
+
+async function pageOf(led: LedSchedule, request: Request): Promise<RepeatList> {
+  const { schedule, queue: tracked } = led
+  const ofBullmq = (await tracked?.jobSchedulers.summary())?.count ?? 0
+  const list: RepeatList = { count: schedule.repeats.size + ofBullmq, repeats: [], next: null }
+  let bytes = 0
+  let lastHash = request.after
+  for await (const one of merged(ownRepeats(led, request), jobSchedulers(led, request))) {
+    if (list.repeats.length === request.limit || bytes >= LISTED_BYTES) {
+      if (request.name === undefined) list.next = lastHash
+      break
+    }
+    list.repeats.push(one.view)
+    bytes += one.bytes
+    lastHash = one.hash
+  }
+  // Notes are read before they are committed.
+  if (ofBullmq > 0 && !(await schedule.committed())) throw new NotLeaderOrNotReady()
+  return list
+}
+
+/** Of two with one hash, that of `first` comes first. */
+async function* merged(
+  first: AsyncGenerator<Listed>,
+  second: AsyncGenerator<Listed>,
+): AsyncGenerator<Listed> {
+  let other = await second.next()
+  for await (const one of first) {
+    for (; !other.done && other.value.hash < one.hash; other = await second.next()) yield other.value
+    yield one
+  }
+  for (; !other.done; other = await second.next()) yield other.value
+}
+
+async function* ownRepeats(
+  { schedule, repeating }: LedSchedule,
+  { name, after }: Request,
+): AsyncGenerator<Listed> {
+  for await (const found of repeating.list(name, after)) {
+    if (found === null) throw new NotLeaderOrNotReady()
+    // A name means the repeating job, also if a job scheduler has it too. So that comes first.
+    const hash = name === undefined ? found.hash : 0
+    yield { view: repeatView(found, schedule), hash, bytes: contentBytes(found.record) }
+  }
+}
+
+/** They belong to the queue with the name of the target. */
+async function* jobSchedulers(
+  { schedule, queue: tracked }: LedSchedule,
+  { name, after }: Request,
+): AsyncGenerator<Listed> {
+  if (tracked === null) return
+  for await (const found of tracked.jobSchedulers.list(name, after))
+    yield { view: schedulerView(found, schedule), hash: found.hash, bytes: JSON.stringify(found).length }
+}
+
+function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): RepeatView {
+  const { timing, overlap, last, previous = [], skipped, skippedInARow, isPaused = false } = state
+  const { key, value, headers = [] } = deliveredForm(record)
+  return {
+    name: repeatNameIn(record.key!).toString(),
+    cron: null,
+    zone: null,
+    everyMs: null,
+    ...timing,
+    overlap,
+    nextRuns: runsFrom(timing, nextUnlessPaused(state, schedule.now), RUNS_SHOWN),
+    queue: schedule.targetName,
+    isPaused,
+    lastRun: last ?? null,
+    lastRuns: last === undefined ? [] : [last, ...previous],
+    skipped,
+    skippedInARow,
+    job: {
+      key: contentOf(key),
+      value: contentOf(value),
+      headers: headers.slice(0, -1).map(({ name, value }) => ({ name, value: contentOf(value) })),
+    },
+  }
+}
+
+/** BullMQ's workers compute each further time by their own rules, so only the stored one is told. */
+function schedulerView({ id, next, fields }: FoundScheduler, { targetName }: ScheduleLeader): RepeatView {
+  const { name, pattern, tz, every, data = '{}' } = fields
+  const everyMs = Math.round(Number(every))
+  const hasInterval = Number.isSafeInteger(everyMs) && everyMs > 0
+  return {
+    name: id,
+    isBullmq: true,
+    cron: hasInterval ? null : (pattern ?? null),
+    zone: hasInterval ? null : (tz ?? null),
+    everyMs: hasInterval ? everyMs : null,
+    overlap: 'allow',
+    nextRuns: [Math.ceil(next)],
+    queue: targetName,
+    isPaused: false,
+    lastRun: null,
+    lastRuns: [],
+    skipped: 0,
+    skippedInARow: 0,
+    job: { key: null, value: data, headers: name === undefined ? [] : [{ name: NAME_HEADER, value: name }] },
+  }
+}

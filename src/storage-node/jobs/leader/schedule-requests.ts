@@ -1,0 +1,124 @@
+/** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
+
+import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
+import { movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
+import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { cancelAll } from '../../delayed-records/cancel-all.ts'
+import { idHash } from '../log/id-hash.ts'
+import { repeatKeyOf } from '../log/own-records.ts'
+import { handOverRecords } from '../migration/old-own-records.ts'
+import { reschedule } from '../store/changes/scheduled-ids.ts'
+import type { LedSchedule } from './led-schedule.ts'
+import { listRepeats } from './list-repeats.ts'
+import type { Schedules } from './schedules.ts'
+import { show } from './show-schedule.ts'
+
+export function serveSchedules(broker: Broker, schedules: Schedules): void {
+  const ledOf = async (topicId: string): Promise<LedSchedule | null> => {
+    const partition = broker.led(broker.clusterView.image.topicById(topicId), 0)
+    return 'refused' in partition ? null : schedules.loaded(partition.held)
+  }
+  /** Null too if its queue does not serve. */
+  const queueLogOf = async (topicId: string): Promise<LedSchedule | null> => {
+    const led = await ledOf(topicId)
+    return (await led?.migrated()) ? led : null
+  }
+
+  broker.peers.serve(messages.showSchedule, async request => {
+    const led = await ledOf(request.topicId)
+    await led?.migrated()
+    return { schedule: led && (await show(led, request, schedules.capacityOf(led.schedule) === 0)) }
+  })
+  broker.peers.serve(messages.moveScheduledJob, async request => {
+    const led = broker.writeFault === null ? await ledOf(request.topicId) : null
+    // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
+    const dueAt = Math.min(request.dueAt, Math.floor(broker.expiryClock.epoch()) + DELAY_MS_MAX)
+    const result = led === null ? UNKNOWN : await move(led, { ...request, dueAt })
+    return { result, version: led?.schedule.held.highWatermark ?? 0 }
+  })
+  /** Resolves with a function that tells the room of a schedule, when finished jobs have given theirs back. */
+  async function roomFor({ schedule }: LedSchedule, keys: readonly Buffer[]): Promise<() => number> {
+    if (schedules.capacityOf(schedule) < keys.length)
+      await schedules.freeCapacity(
+        schedule,
+        keys.filter(key => schedule.find(idHash(key)) === undefined).length,
+      )
+    return () => schedules.capacityOf(schedule)
+  }
+  broker.peers.serve(messages.changeRepeat, async request => {
+    const led = await queueLogOf(request.topicId)
+    if (led === null) return { result: UNKNOWN, version: 0 } as const
+    const keys = request.change.action === 'define' ? [repeatKeyOf(request.name)] : []
+    const result = await changeRepeat(led, request, await roomFor(led, keys))
+    return { result, version: led.schedule.held.highWatermark }
+  })
+  broker.peers.serve(messages.pauseRepeat, async ({ topicId, change, ...request }) => {
+    const led = await queueLogOf(topicId)
+    const result = await led?.repeating.pause(
+      { name: request.name, version: request.version },
+      change.action === 'pause',
+    )
+    return { result: result ?? UNKNOWN, version: led?.schedule.held.highWatermark ?? 0 }
+  })
+  broker.peers.serve(messages.listRepeats, async request => {
+    const led = await queueLogOf(request.topicId)
+    return led && listRepeats(led, request)
+  })
+  broker.peers.serve(messages.cancelAllJobs, async ({ topicId }) => {
+    const led = await ledOf(topicId)
+    return (led && (await cancelAll(led.schedule, broker.clock))) ?? false
+  })
+  broker.peers.serve(messages.handOverRecords, async request => {
+    const led = await ledOf(request.topicId)
+    return { page: led && (await handOverRecords(led.schedule, request)) }
+  })
+}
+
+function changeRepeat(
+  led: LedSchedule,
+  { change, ...request }: RequestIn<typeof messages.changeRepeat>,
+  capacityOf: () => number,
+): Promise<RepeatResult> {
+  const { repeating } = led
+  if (change.action === 'stop') return repeating.stop({ name: request.name, version: request.version })
+  if (change.action === 'runNow')
+    return led.runNow({ name: request.name, version: request.version }, change.requestId)
+  const { timing, overlap, value, headers } = change
+  const record = {
+    value: bytesOf(value),
+    headers: headers.map(({ name, value }) => ({ name, value: bytesOf(value) })),
+  }
+  return repeating.define(request.name, { timing, overlap, record }, request.version, capacityOf)
+}
+
+async function move(
+  led: LedSchedule,
+  { id, dueAt, version = -1 }: RequestIn<typeof messages.moveScheduledJob>,
+): Promise<(typeof MOVE_RESULTS)[number]> {
+  const { schedule } = led
+  const hash = idHash(id)
+  const isChanged = (): boolean => version >= 0 && (schedule.jobs.get(hash)?.offset ?? -1) >= version
+  if (isChanged()) return (await schedule.committed()) ? 'changed' : UNKNOWN
+  // A leader that was replaced must not call a job missing that its successor has taken.
+  if ((await schedule.prove()) === null) return UNKNOWN
+  const job = schedule.jobs.get(hash)
+  if (job === undefined) {
+    const store = (await led.migrated())?.store
+    if (store === undefined) return schedule.isOfQueue ? UNKNOWN : 'missing'
+    return reschedule(store, id.toString(), dueAt, version)
+  }
+  if (isChanged()) return UNKNOWN
+  const record = await schedule.recordAt(job.offset)
+  if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
+  if (record === 'gone' || schedule.pending.hasJob(job.offset)) return 'missing'
+
+  if (!schedule.append([movedTo(record, dueAt)])) return UNKNOWN
+  schedule.onJobs()
+  return (await schedule.committed()) ? 'moved' : UNKNOWN
+}

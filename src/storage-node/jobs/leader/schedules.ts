@@ -1,0 +1,199 @@
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import { BatchCache } from '../../delivery/batch-cache.ts'
+import { roomLeft } from '../log/capacity.ts'
+import { evictionsOf, type History } from '../log/history-rules.ts'
+import { ScheduleLeader } from '../log/schedule-leader.ts'
+import type { ReadCaches } from '../log/single-records.ts'
+import type { StatusTable } from '../rules/table/status-table.ts'
+import { countEvictable } from '../store/history.ts'
+import { RecentRecords } from '../store/recent-records.ts'
+import { countRunnable } from '../workers/next-jobs.ts'
+import { LedSchedule, type LedScheduleParts } from './led-schedule.ts'
+
+/** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
+const LOAD_MS_MAX = 1_000
+/** Nor longer than this for room. Then it is refused. */
+const FREE_CAPACITY_MS = 2_000
+
+/** What all schedules of a node get in the same way. */
+type Wiring = Pick<LedScheduleParts, 'broker' | 'target' | 'oldLetters' | 'times' | 'dispatch' | 'flows'>
+
+export type SchedulesParts = Wiring & {
+  /** Called when completed jobs of a queue were dropped to make room. */
+  readonly onEviction?: ((queue: string, count: number) => void) | undefined
+  readonly budgets: {
+    readonly scheduledMax: number
+    readonly jobBatchBytes: number
+    readonly recordsPerIndex?: number
+    readonly spareRows?: number
+    readonly checksInvariants?: boolean
+  }
+}
+
+/** The schedules that this node leads. Each is loaded when the node begins to lead it. */
+export class Schedules {
+  /** The most ids of a schedule that is alone here. Repeating jobs count too. */
+  readonly jobsMax: number
+  readonly #broker: Broker
+  readonly #caches: ReadCaches
+  readonly #recent: RecentRecords
+  readonly #parts: SchedulesParts
+  /** By the id of the topic. */
+  readonly #led = new Map<string, LedSchedule>()
+  #stopWatching: (() => void) | null = null
+  #isStopped = false
+  #freeing: Promise<boolean> | null = null
+
+  constructor(parts: SchedulesParts) {
+    const { broker, budgets } = parts
+    this.#parts = parts
+    this.jobsMax = budgets.scheduledMax
+    this.#broker = broker
+    const recentBytes = Math.floor(budgets.jobBatchBytes / 2)
+    this.#recent = new RecentRecords(recentBytes)
+    this.#caches = {
+      bytes: new BatchCache(broker.clock, budgets.jobBatchBytes - recentBytes),
+      slices: new BatchCache(broker.clock, budgets.jobBatchBytes),
+    }
+  }
+
+  get all(): Iterable<LedSchedule> {
+    return this.#led.values()
+  }
+
+  /** For how many more ids the node has room, beside its reserve. It may be negative. */
+  get capacity(): number {
+    let rest = this.jobsMax
+    for (const { schedule } of this.#led.values()) rest -= schedule.size
+    return rest
+  }
+
+  capacityOf(schedule: ScheduleLeader): number {
+    return Math.max(0, this.#balanceOf(schedule))
+  }
+
+  #balanceOf({ size }: ScheduleLeader): number {
+    return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.capacity - size))
+  }
+
+  /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
+  async freeCapacity(schedule: ScheduleLeader, ids: number): Promise<void> {
+    const { clock } = this.#broker
+    const lacking = (): number => ids - this.#balanceOf(schedule)
+    const end = clock.monotonic() + timeoutOf(clock, FREE_CAPACITY_MS)
+    while (ids > 0 && lacking() > 0 && clock.monotonic() < end) {
+      this.#freeing ??= this.#free(lacking).finally(() => {
+        this.#freeing = null
+      })
+      if (!(await within(this.#freeing, end - clock.monotonic(), clock, false))) return
+    }
+  }
+
+  /** Resolves with whether that was enough. */
+  async #free(lacking: () => number): Promise<boolean> {
+    // The first pass shows which links have belonged to completed jobs.
+    if ((await this.#evict(lacking)) > 0 && lacking() > 0) await this.#evict(lacking)
+    return lacking() <= 0
+  }
+
+  /** Resolves with the number of jobs that have given way. */
+  async #evict(lacking: () => number): Promise<number> {
+    let all = 0
+    for (const { owner, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
+      const dropped = (await owner.led.queue?.history.evict(count, lacking)) ?? 0
+      if (dropped > 0) this.#parts.onEviction?.(owner.led.schedule.targetName, dropped)
+      all += dropped
+    }
+    return all
+  }
+
+  /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
+  of(held: LocalPartition): LedSchedule | null {
+    const known = this.#led.get(held.topicId)
+    const isWanted = this.#isWanted(held)
+    if (isWanted && known?.schedule.held === held && known.schedule.isOurs) return known
+    known?.stop()
+    this.#led.delete(held.topicId)
+    if (!isWanted) return null
+
+    const { budgets } = this.#parts
+    const schedule = new ScheduleLeader(this.#broker, held, this.#caches, budgets.recordsPerIndex)
+    const led: LedSchedule = new LedSchedule(schedule, {
+      ...this.#parts,
+      renew: () => this.#led.get(held.topicId) === led && void this.of(held),
+      capacity: () => this.#balanceOf(schedule),
+      passingRows: () =>
+        [...this.all].reduce(
+          (sum, one) => sum + passingRowsOf(one.schedule.statuses.table),
+          this.capacityOf(schedule),
+        ),
+      spareRows: budgets.spareRows,
+      checksInvariants: budgets.checksInvariants,
+      recent: this.#recent,
+      freeCapacity: rows => this.freeCapacity(schedule, rows),
+    })
+    this.#led.set(held.topicId, led)
+    this.#watchMetadata()
+    return led
+  }
+
+  /** A schedule that is being copied delivers nothing: its source still does. */
+  #isWanted({ topicId, isLeader }: LocalPartition): boolean {
+    const topic = isLeader && !this.#isStopped ? this.#broker.clusterView.image.topicById(topicId) : undefined
+    return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
+  }
+
+  /** The same, when it is loaded. Null too if that takes long. */
+  async loaded(held: LocalPartition): Promise<LedSchedule | null> {
+    const led = this.of(held)
+    if (led === null) return null
+    const { schedule } = led
+    if (!schedule.isLoaded) await within(schedule.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
+    return schedule.isLoaded && schedule.isOurs ? led : null
+  }
+
+  #watchMetadata(): void {
+    this.#stopWatching ??= this.#broker.whenMetadata(changedGroups => {
+      this.#stopWatching = null
+      // New topics and the configs of groups end no schedule.
+      if (changedGroups === null)
+        for (const { schedule } of [...this.#led.values()])
+          this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
+      else
+        for (const group of changedGroups) {
+          const schedule = this.#broker.clusterView.image.topic(scheduleNameOf(group))
+          this.#led.get(schedule?.id ?? '')?.metadataChanged()
+        }
+      if (this.#led.size > 0) this.#watchMetadata()
+    })
+  }
+
+  /** For a clock that a test moves. */
+  extendLocks(ms: number): void {
+    for (const { queue } of this.#led.values()) queue?.dispatch.locks.extend(ms)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopWatching?.()
+    for (const led of this.#led.values()) led.stop()
+  }
+}
+
+function historyOf(led: LedSchedule): History & { readonly led: LedSchedule } {
+  const { size, statuses } = led.schedule
+  return {
+    led,
+    size,
+    completed: countEvictable(statuses.table),
+  }
+}
+
+function passingRowsOf(table: StatusTable): number {
+  const parents = countEvictable(table) + table.count('blocked')
+  return countRunnable(table) + table.count('retrying') + parents + (parents > 0 ? table.count('links') : 0)
+}

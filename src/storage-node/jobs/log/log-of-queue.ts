@@ -1,0 +1,38 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { awaitsMigration, whyNoQueue } from '../../../shared/metadata/old-queues.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+
+/** Returns the topic that has the jobs of a queue. Null: there is no such queue, or it cannot serve: {@link whyNoLog} tells. */
+export function logOfQueue(image: Image, queue: string): Topic | null {
+  const log = image.topic(scheduleNameOf(queue))
+  if (log === undefined || scheduleTargetOf(log) !== queue || log.config[COPY_OF]) return null
+  return hasSubscription(image, queue) && supports(image.cluster, QUEUES_SUBSCRIBE) ? log : null
+}
+
+/** For a name for which {@link logOfQueue} returns null. */
+export function whyNoLog(image: Image, queue: string): DmqError {
+  const name = scheduleNameOf(queue)
+  const fault = whyNoQueue(image, queue)
+  if (fault !== null) return fault
+  if (image.topic(name)?.config[COPY_OF])
+    return new DmqError(
+      'INVALID_TOPIC',
+      `${name} is being copied. Run first: ${commandLine('topic promote', [name])}`,
+    )
+  return new DmqError(
+    'INVALID_REQUEST',
+    `the queue ${queue} has no topic ${name}, which keeps its jobs. Restore that, or run: ${commandLine('queue create', [queue])}`,
+  )
+}
+
+/** True if a queue that cannot serve is about to. */
+export function mayGetLog(image: Image, queue: string): boolean {
+  return Boolean(image.topic(scheduleNameOf(queue))?.config[COPY_OF]) || awaitsMigration(image, queue)
+}

@@ -1,0 +1,68 @@
+// What acknowledgements do to the statuses of their jobs.
+
+import type { Changed, Ending } from '../../../../shared/protocol/peers/leader-messages.ts'
+import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import { unstoredResultReason } from '../../../../shared/protocol/rest/status-limits.ts'
+import type { Status } from '../../rules/status.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+import { type End, end, renew } from './end-attempt.ts'
+import { tooLarge } from './requests.ts'
+import { refusal } from './steps.ts'
+
+/** Called with a lock whose worker has ended its attempt in vain. If its job was removed or cancelled while it ran, it has kept its slot. */
+type EndDropped = (lock: number) => void
+
+export async function endAll(
+  store: Store,
+  endDropped: EndDropped,
+  endings: readonly Ending[],
+): Promise<Changed> {
+  const changed: Changed = { results: Array(endings.length).fill(null) }
+  const endEach = async (indexes: readonly number[], endingAt: (i: number) => Ending) => {
+    await store.writeEach(
+      indexes,
+      (transaction, i) => endOne(transaction, endingAt(i)),
+      (i, result) => {
+        changed.results[i] = result
+      },
+      true,
+    )
+    for (const i of indexes) changed.results[i] ??= tooLarge(store)
+  }
+  await endEach([...endings.keys()], i => endings[i]!)
+  // An acknowledgement has no refusal. So the attempt ends here, without its result.
+  const unstored = [...endings.keys()].filter(
+    i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
+  )
+  for (const i of unstored) {
+    const { result: _, ...end } = endings[i]!.end
+    const resultError = changed.results[i]!.error!.message
+    await endEach([i], () => ({ ...endings[i]!, end, resultError }))
+  }
+  // After the write, since the removal may have been in the same transaction.
+  for (const [i, ending] of endings.entries())
+    if (changed.results[i]!.error !== undefined && !ending.renews) endDropped(ending.end.lock ?? 0)
+
+  return changed
+}
+
+function endOne(
+  transaction: Transaction,
+  { hash, renews, partition, offset, end: given, resultError, holdsQueue }: Ending,
+): ChangeResult {
+  const attempt = { partition, offset, lock: given.lock ?? 0 }
+  const status = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
+
+  if (status === undefined) return refusal('UNKNOWN_JOB', '')
+  if (renews) return renew(transaction, status, attempt)
+  const asked = holdsQueue ? { ...given, holdsQueue } : given
+  const own = resultError === undefined ? asked : withoutResult(status, resultError)
+  return end(transaction, status, attempt, status.children === undefined ? own : { ...own, hasReceipt: true })
+}
+
+/** A parent needs the result of its child. Any other job has done its work, and a redrive would do that work again. */
+function withoutResult({ parent }: Status, why: string): End {
+  if (parent !== undefined) return { outcome: 'failed', reason: unstoredResultReason(why) }
+  return { outcome: 'completed', resultError: why }
+}

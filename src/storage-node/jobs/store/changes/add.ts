@@ -1,0 +1,235 @@
+// Adds a job, unless its id or its note is taken.
+
+import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
+import { contentBytes } from '../../../../shared/protocol/kafka/records.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
+import { tooLargeFor } from '../../../../shared/protocol/rest/status-limits.ts'
+import { delayedRecordOf, reservationOf } from '../../log/id-holders.ts'
+import { keyBytesOf } from '../../log/job-keys.ts'
+import type { Parent } from '../../rules/family.ts'
+import { branchBelow } from '../../rules/family.ts'
+import { ASIDE_PREFIX, partsIdOf, runIdOfJob } from '../../rules/names.ts'
+import type { Status } from '../../rules/status.ts'
+import { firstAvailableAt, isScheduled, stateOf } from '../../rules/status.ts'
+import { successorOf } from '../find-job.ts'
+import { sendError } from '../keys/key-cap.ts'
+import { isOwnHeader } from '../own-headers.ts'
+import type { Store } from '../store.ts'
+import type { StoredNote, Transaction } from '../transaction.ts'
+import type { ChangeContext } from './children.ts'
+import { descendantsError, withDescendants } from './children.ts'
+import { takeId } from './reservations.ts'
+import { asAside, dropSuccessorOf, replace } from './set-aside.ts'
+import {
+  byClusterClock,
+  carryOut,
+  dataOfJob,
+  dueAtOf,
+  fieldsError,
+  keyHashOf,
+  refusal,
+  timeError,
+} from './steps.ts'
+
+export type QueueLimits = Pick<Store, 'queue' | 'jobBytesMax' | 'rules'>
+
+export function sizeError(
+  { queue, jobBytesMax }: QueueLimits,
+  id: string,
+  data: KeyAndValue,
+): ChangeResult | null {
+  const bytes = contentBytes(data) + 3 * keyBytesOf('data', id)
+  return bytes <= jobBytesMax
+    ? null
+    : refusal('MESSAGE_TOO_LARGE', tooLargeFor(queue, 'the job', bytes, jobBytesMax))
+}
+
+export function keyError(
+  { rules }: Pick<QueueLimits, 'rules'>,
+  { priority = 0 }: { priority?: number },
+): ChangeResult | null {
+  return rules.isOrdered && priority > 0
+    ? refusal('INVALID_REQUEST', 'the queue has order by key, so a job can have no priority')
+    : null
+}
+
+/** Returns what is wrong with a job, whatever its queue has. */
+function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): ChangeResult | null {
+  const own = job.headers?.find(({ name }) => isOwnHeader(name))
+  if (own !== undefined)
+    return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
+  // The dead letter of a tombstone comes back with its run id.
+  if (job.value === null && job.past?.runId === undefined)
+    return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  if (job.id?.startsWith(ASIDE_PREFIX))
+    return refusal(
+      'INVALID_REQUEST',
+      `the id begins with ${ASIDE_PREFIX}, as only the queue's own do; choose another`,
+    )
+  if (job.descendants?.length && job.id === undefined)
+    return refusal('INVALID_REQUEST', 'a job with children needs an id')
+  if (job.reserves !== undefined && job.unless !== undefined)
+    return refusal('INVALID_REQUEST', 'give either reserves or unless')
+  return (
+    timeError({ now }, byClusterClock({ now }, job)) ??
+    keyError(limits, job) ??
+    fieldsError('event', job.eventFields)
+  )
+}
+
+/** For a job that reaches its queue only later. */
+export function newJobError(limits: QueueLimits, job: Descendant, now: number): ChangeResult | null {
+  return (
+    formError(limits, job, now) ?? fieldsError('job', job.fields) ?? sizeError(limits, job.id, dataOfJob(job))
+  )
+}
+
+/** `parent`: the job is a child, and its flow was judged when that was added. */
+export function add(
+  transaction: Transaction,
+  job: ChangeOf<'add'>,
+  context: ChangeContext,
+  parent?: Parent,
+): ChangeResult {
+  const { takeRows, staged } = context
+  const descendants = job.descendants?.length ? job.descendants : undefined
+  const { reserves } = job
+  const when = byClusterClock(transaction, job)
+  const error = formError(transaction.store, job, transaction.now)
+  if (error !== null) return error
+
+  const number = transaction.count('lastId')
+  let id = job.id?.toWellFormed() ?? `${number}`
+  if (job.id === undefined) while (transaction.status(id) !== undefined) id = `${transaction.count('lastId')}`
+  const known = job.id === undefined ? undefined : transaction.status(id)
+  const predecessor = known !== undefined && !isReplaced(known, job) ? known : undefined
+  if (predecessor !== undefined && !(parent === undefined && isDebounced(job)))
+    return duplicate(transaction, id, job)
+  const isUnique = reserves !== undefined && reserves !== 'no'
+  const heeded = isUnique ? reservationOf(id) : job.unless?.note
+  const holder = heeded === undefined ? undefined : transaction.note(heeded)
+  if (isUnique ? isTaken(transaction, id, holder) : holder !== undefined)
+    return duplicate(transaction, id, job, isUnique && holder ? { ...holder, value: id } : holder)
+
+  const data = dataOfJob(job)
+  const { name, priority = 0, addedAt = transaction.now, unless } = job
+  const { attempts: attemptsMax, backoff, keepCompleted, keepFailed } = job
+  const status: Status = {
+    id,
+    serial: transaction.nextSerial,
+    isUntilDone: reserves === 'untilDone' || undefined,
+    name,
+    keyHash: keyHashOf(job.key),
+    list: 'ready',
+    turn: 0,
+    priority,
+    addedAt,
+    availableAt: firstAvailableAt(addedAt, transaction.now),
+    // A time that has passed makes it due at once, and is still the time at which it was due.
+    firstDueAt: descendants === undefined ? when.deliverAt : undefined,
+    dataAt: 0,
+    revision: 0,
+    run: '',
+    runId: job.past?.runId,
+    attempts: job.past?.attempts ?? 0,
+    starts: job.past?.starts ?? 0,
+    progress: job.past?.progress,
+    stalls: 0,
+    attemptsMax,
+    backoff,
+    keepCompleted,
+    keepFailed,
+    note: unless?.note,
+    reservesMs: typeof reserves === 'number' ? reserves : undefined,
+    parent,
+    fields: job.fields,
+  }
+  const refused =
+    fieldsError('job', job.fields) ??
+    sizeError(transaction.store, id, data) ??
+    (parent === undefined && !context.isSuccessor
+      ? sendError(transaction, job, predecessor ? successorOf(transaction, predecessor) : known)
+      : null) ??
+    (descendants ? descendantsError(transaction, null, descendants, context) : takeRows(1))
+  if (refused !== null) return refused
+
+  if (predecessor !== undefined) dropSuccessorOf(transaction, predecessor)
+  else if (known !== undefined) replace(transaction, known, status.runId)
+  if (reserves === 'no') takeId(transaction, id)
+  if (unless !== undefined) {
+    const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
+    transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
+  }
+  const fields = job.eventFields
+  transaction.emit({ event: 'added', id, ...(name !== undefined && { name }), ...(fields && { fields }) })
+  const { key, bullmqQueue } = job
+  const family =
+    descendants &&
+    withDescendants(
+      transaction,
+      { id, runId: runIdOfJob(status), key, bullmqQueue, branch: branchBelow(parent), children: undefined },
+      descendants,
+      staged,
+    )
+  if (family !== undefined)
+    transaction.store.keys.expected.expect(transaction, key, family.number, descendants!)
+  const children = family && { ...family, delayMs: when.delayMs, deliverAt: when.deliverAt }
+  const stored = {
+    ...status,
+    dataAt: transaction.addPart('data', partsIdOf(status), data),
+    ...(children && { children }),
+  }
+  const reason = job.past?.failure
+  const dueAt = dueAtOf(transaction, when)
+  if (predecessor !== undefined) addSuccessor(transaction, predecessor, stored, dueAt ?? transaction.now)
+  else
+    carryOut(
+      transaction,
+      stored,
+      reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
+    )
+  return { id }
+}
+
+/** True for a delayed send without `unique`. The job that has its id may have read what this one is sent for, so it is no duplicate. */
+function isDebounced(job: ChangeOf<'add'>): boolean {
+  const isDelayed = (job.delayMs ?? 0) > 0 || job.deliverAt !== undefined
+  return isDelayed && job.reserves === 'no' && !job.descendants?.length
+}
+
+function addSuccessor(transaction: Transaction, { id }: Status, job: Status, dueAt: number): void {
+  const next = asAside(transaction, { ...job, isSuccessor: true })
+  transaction.put({ ...transaction.status(id)!, successor: next.id })
+  carryOut(transaction, next, { type: 'add', dueAt })
+}
+
+/** For a unique job that may replace the status with its id, if there is one. */
+function isTaken({ store, now }: Transaction, id: string, reservation: StoredNote | undefined): boolean {
+  const reservedUntil = reservation === undefined ? 0 : (reservation.expiresAt ?? Number.POSITIVE_INFINITY)
+  return reservedUntil > now || delayedRecordOf(store.schedule, id) !== undefined
+}
+
+/** `holder`: the note that keeps the job out. Left out: another job does. */
+function duplicate(
+  transaction: Transaction,
+  id: string,
+  { eventFields }: ChangeOf<'add'>,
+  holder?: StoredNote,
+): ChangeResult {
+  if (holder === undefined) {
+    transaction.emit({ event: 'duplicated', id })
+    return { id, duplicateOf: 'id' }
+  }
+  transaction.emit({
+    event: 'duplicated',
+    id: holder.value,
+    duplicateOf: holder.name,
+    fields: { ...eventFields, id },
+  })
+  return { id: holder.value, duplicateOf: 'note' }
+}
+
+function isReplaced(known: Status, { replaces = [] }: ChangeOf<'add'>): boolean {
+  return replaces.some(state => state === stateOf(known)) && (known.list !== 'delayed' || isScheduled(known))
+}

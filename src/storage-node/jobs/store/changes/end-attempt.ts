@@ -1,0 +1,107 @@
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import { resultFault } from '../../../../shared/protocol/rest/status-limits.ts'
+import { type AttemptName, isAttempt } from '../../rules/attempt.ts'
+import type { End as EndCommand } from '../../rules/attempt-steps.ts'
+import type { Family } from '../../rules/family.ts'
+import { isOfBullmq } from '../../rules/family.ts'
+import type { Status } from '../../rules/status.ts'
+import { endRule, isFinished, stateOf } from '../../rules/status.ts'
+import { isUnborn } from '../../rules/table/link-rows.ts'
+import { holdKeyOf } from '../keys/key-rows.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
+import { type ChangeContext, withMoreChildren } from './children.ts'
+import type { StoredLink } from './flow-rows.ts'
+import { linkName } from './flow-rows.ts'
+import { countInMinute } from './minute-counts.ts'
+import { leaveWindow } from './rate-window.ts'
+import { carryOut, isRefusal, refusal, withFields, wrongState } from './steps.ts'
+import { childResultError } from './tell-parent.ts'
+
+export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'> &
+  Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'>
+
+/** Ends an attempt. `name` left out: whichever attempt runs. */
+export function end(
+  transaction: Transaction,
+  before: Status,
+  name: AttemptName | undefined,
+  given: End,
+  context: ChangeContext = { takeRows: () => null },
+): ChangeResult {
+  const { id } = before
+  const rule = endRule(before, name)
+  // Its leader gives a lock back when its worker leaves. A later word of that worker is no repeat.
+  const wasGivenBack = rule === 'repeat' && before.ended!.type === 'giveBack'
+  if (rule === 'lockLost' || (wasGivenBack && given.outcome !== 'postponed'))
+    return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
+  if (rule === 'repeat') return { id, state: stateOf(before), at: before.ended!.at }
+  const { store } = transaction
+  const error =
+    given.result &&
+    (resultFault(store.queue, given.result, store.resultBytesMax) ??
+      (before.parent && childResultError(transaction, before.parent, given.result)))
+  if (error) return refusal('MESSAGE_TOO_LARGE', error)
+  const fielded = childrenError(before, given) ?? withFields(before, given.fields)
+  if (isRefusal(fielded)) return fielded
+  const job = given.outcome === 'waiting' ? aboutToWait(transaction, fielded, given, context) : fielded
+  if (!('list' in job)) return job
+  const windowEnd = given.wasUnseen && given.outcome === 'postponed' ? before.claim?.windowEnd : undefined
+  if (windowEnd !== undefined) leaveWindow(transaction, windowEnd)
+  if (given.holdsKeyMs !== undefined) holdKeyOf(transaction, before, given.holdsKeyMs)
+  const status = carryOut(transaction, job, { ...given, type: 'end' })
+  // The hold of the queue has begun a moment earlier, and must not end before its own job is due.
+  const { direct, now } = transaction
+  if (
+    given.holdsQueue &&
+    status.list === 'delayed' &&
+    direct.heldUntil > now &&
+    direct.heldUntil < status.dueAt
+  )
+    transaction.direct = { ...direct, heldUntil: status.dueAt }
+  if (given.metrics !== undefined && isFinished(status))
+    countInMinute(transaction, status.list, given.metrics)
+  return { id, state: stateOf(status), at: transaction.now }
+}
+
+/** In BullMQ a job cannot complete without its children, nor wait beside one that has failed it. */
+function childrenError(status: Status, { outcome, descendants, hasReceipt }: End): ChangeResult | null {
+  if (descendants !== undefined && outcome !== 'waiting')
+    return refusal('INVALID_REQUEST', `the outcome is ${outcome}; expected waiting, with descendants`)
+  const { children } = status
+  if (children === undefined || !isOfBullmq(children) || hasReceipt) return null
+  if (outcome === 'completed' && children.open > 0)
+    return wrongState(status, 'CHILDREN_ARE_OPEN', `and ${children.open} of its children are unfinished`)
+  if ((outcome === 'completed' || outcome === 'waiting') && children.failed > 0)
+    return wrongState(status, 'CHILDREN_HAVE_FAILED', `and ${children.failed} of its children have failed`)
+  return null
+}
+
+/** Returns the job and its new children, or with the result of a change after which its attempt goes on. */
+function aboutToWait(
+  transaction: Transaction,
+  status: Status,
+  { descendants = [], ifOpen }: End,
+  context: ChangeContext,
+): Status | ChangeResult {
+  const { id, children } = status
+  if (ifOpen !== undefined && !isOpen(transaction, children, ifOpen)) return { id, state: stateOf(status) }
+  return withMoreChildren(transaction, status, { descendants }, context)
+}
+
+function isOpen(
+  transaction: Transaction,
+  children: Family | undefined,
+  { queue = transaction.store.queue, id }: NonNullable<End['ifOpen']>,
+): boolean {
+  if (children === undefined || id === undefined) return (children?.open ?? 0) > 0
+  const link = transaction.row<StoredLink>('link', linkName({ family: children.number, queue, id }))
+  return link?.state === 'open' && !isUnborn(transaction.store.table, link.family, link.index)
+}
+
+/** Lets a lock begin again. */
+export function renew(transaction: OpenTransaction, status: Status, name: AttemptName): ChangeResult {
+  if (status.list !== 'active' || !isAttempt(name, status.claim))
+    return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
+  transaction.put({ ...status, claim: { ...status.claim, until: transaction.now + status.claim.ms! } })
+  return { id: status.id }
+}

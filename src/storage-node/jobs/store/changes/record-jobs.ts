@@ -1,0 +1,122 @@
+// Jobs that begin as records: the events of a subscription, and what is due in the schedule of its queue.
+
+import { firstCharacters } from '../../../../shared/base/characters.ts'
+import { contentBytes, type KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
+import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
+import { NO_PARTITION } from '../../../../shared/protocol/rest/job-limits.ts'
+import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
+import { NAME_HEADER, STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import type { OwnRecord } from '../../log/job-keys.ts'
+import { partRecord } from '../../log/job-keys.ts'
+import type { DueRun } from '../../repeating/repeat-rules.ts'
+import type { Position } from '../../rules/attempt.ts'
+import { ASIDE_PREFIX, partsIdOf } from '../../rules/names.ts'
+import { isFinished, type Runnable } from '../../rules/status.ts'
+import { capacityCheck } from '../capacity.ts'
+import { headerText } from '../job-id.ts'
+import { isOwnHeader } from '../own-headers.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+import { idAside, replace } from './set-aside.ts'
+import { carryOut, keyHashOf } from './steps.ts'
+
+const NAME_LENGTH_MAX = 1_000
+
+export function dataOfRecord({ key, value, headers = [] }: KeyAndValue): KeyAndValue {
+  const others = headers.filter(({ name }) => !isOwnHeader(name))
+  return {
+    key: null,
+    value,
+    headers: key === null ? others : [...others, { name: SCHEDULE_HEADERS.key, value: key }],
+  }
+}
+
+export function mayBeId(text: string): boolean {
+  return text !== '' && text.length <= STATUS_LIMITS.idLength && !text.startsWith(ASIDE_PREFIX)
+}
+
+/** Stores the data of a record, and returns a status that has yet to take its first step. */
+export function factsOfRecord(
+  transaction: Transaction,
+  id: string,
+  record: KeyAndValue,
+  addedAt: number,
+): Runnable {
+  const { key, headers = [] } = record
+  const name = headerText(headers, NAME_HEADER)
+  const dueAt = Number(headerText(headers, SCHEDULE_HEADERS.dueAt))
+  const serial = transaction.nextSerial
+  return {
+    id,
+    serial,
+    name: name && firstCharacters(name, NAME_LENGTH_MAX),
+    keyHash: keyHashOf(contentOf(key)),
+    firstDueAt: Number.isSafeInteger(dueAt) ? dueAt : undefined,
+    list: 'ready',
+    turn: 0,
+    priority: 0,
+    addedAt,
+    dataAt: transaction.addPart('data', partsIdOf({ id, serial }), dataOfRecord(record)),
+    revision: 0,
+    run: '',
+    attempts: 0,
+    starts: 0,
+    stalls: 0,
+  }
+}
+
+/** Adds each in the commit that moves its time or takes it out of the schedule. Resolves with why some are left; null: none is. */
+export async function addDueRuns(store: Store, runs: readonly DueRun[]): Promise<string | null> {
+  let fault: string | null = null
+  const added = new Set<DueRun>()
+  await store.committed(() =>
+    store.writeEach(
+      runs,
+      (transaction, run) => (run.isCurrent() ? addRun(transaction, run) : null),
+      (run, refusal) => {
+        added.add(run)
+        fault ??= refusal
+      },
+    ),
+  )
+  store.schedule.onJobs()
+  return fault ?? (added.size < runs.length ? 'a job is too large for the schedule beside its status' : null)
+}
+
+/** Returns why it cannot be added now. */
+function addRun(
+  transaction: Transaction,
+  { record, isRepeating, isCurrent, successorAt }: DueRun,
+): string | null {
+  const { headers = [] } = record
+  const wanted = headerText(headers, SCHEDULE_HEADERS.id)!
+  const isShort = mayBeId(wanted)
+  const known = isShort ? transaction.status(wanted) : undefined
+  const refusal = capacityCheck(transaction)(1)
+  if (refusal !== null) return refusal.error!.message
+
+  const hasId = isShort && (known === undefined || isFinished(known))
+  // It tells this run from all others, and gives an id to one that overlaps with its predecessor.
+  const position: Position = { partition: NO_PARTITION, offset: transaction.count('lastTurn') }
+  if (hasId && known !== undefined) replace(transaction, known)
+  const runId = firstCharacters(
+    headerText(headers, SCHEDULE_HEADERS.runId) ?? wanted,
+    STATUS_LIMITS.runIdLength,
+  )
+  const status = factsOfRecord(
+    transaction,
+    hasId ? wanted : idAside(wanted, position),
+    record,
+    transaction.now,
+  )
+  carryOut(
+    transaction,
+    { ...status, runId, isRun: isRepeating || undefined },
+    { type: 'add', dueAt: undefined },
+  )
+  // A client may replace the job until this is appended, and its record must then stay the last with that key.
+  const successor = (): OwnRecord =>
+    isCurrent() ? (successorAt(position) as OwnRecord) : partRecord('logLine', '', null)
+  transaction.add(successor, wanted, contentBytes(record))
+  return null
+}

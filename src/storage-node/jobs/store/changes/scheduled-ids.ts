@@ -1,0 +1,77 @@
+// What any sender may do to a job that waits for its first run: replace it, cancel it, or move it.
+
+import type { MOVE_RESULTS } from '../../../../shared/protocol/peers/job-codes.ts'
+import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
+import { reservationOf } from '../../log/id-holders.ts'
+import { unlessNotReady } from '../../log/not-ready.ts'
+import { isScheduled, type Status } from '../../rules/status.ts'
+import type { Row } from '../../rules/table/status-table.ts'
+import { hasNamesakes, successorOf } from '../find-job.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+import { remove } from './changes.ts'
+import { freeId, takeId } from './reservations.ts'
+import { carryOut, dueAtOf } from './steps.ts'
+
+type MoveResult = (typeof MOVE_RESULTS)[number]
+
+/** Removes the scheduled job with an id, or the successor of that id, or a delayed record. It frees the id. */
+export function unschedule(transaction: Transaction, id: string): ChangeResult {
+  const holder = transaction.status(id)
+  const job = successorOf(transaction, holder) ?? holder
+  const isScheduledJob = job !== undefined && isOfSenders(job)
+  if (isScheduledJob) remove(transaction, job, { id: job.id }, { by: 'command' })
+  takeId(transaction, id)
+  return { id, count: Number(isScheduledJob) }
+}
+
+/**
+ * To be called when delayed records or tombstones with these ids were appended at `offset`. It frees the ids, and removes those of their
+ * jobs that wait for their first run. What was written later stays, so a batch that is sent again does no harm.
+ * Resolves with whether all that is committed. Null: there is nothing to do.
+ */
+export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): Promise<boolean> | null {
+  const isOlder = (row: Row | undefined): row is Row => row !== undefined && row.offset < offset
+  const isDelayed = (id: string): boolean => {
+    const row = store.table.count('delayed') === 0 ? undefined : store.rowOf('status', id)
+    return isOlder(row) && row.list === 'delayed'
+  }
+  const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
+  const held = [...ids].filter(id => isDelayed(id) || isReserved(id) || hasNamesakes(store, id))
+  if (held.length === 0) return null
+  const writing = store.committed(() =>
+    store.writeEach(held, (transaction, id) => {
+      const next = successorOf(transaction, transaction.status(id))
+      if (next !== undefined && next.dataAt >= 0 && next.dataAt < offset)
+        remove(transaction, next, { id: next.id }, { by: 'command' })
+      const status = isDelayed(id) ? transaction.status(id) : undefined
+      if (status !== undefined && isOfSenders(status)) remove(transaction, status, { id }, { by: 'command' })
+      if (isReserved(id)) freeId(transaction, id)
+    }),
+  )
+  return unlessNotReady(
+    writing.then(() => true),
+    false,
+  )
+}
+
+/** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
+export function reschedule(store: Store, id: string, dueAt: number, version: number): Promise<MoveResult> {
+  const moving = store.committed(() =>
+    store.write((transaction): MoveResult => {
+      const holder = transaction.status(id)
+      const status = successorOf(transaction, holder) ?? holder
+      if (status === undefined || !isOfSenders(status)) return 'missing'
+      if (version >= 0 && store.rowOf('status', status.id)!.offset >= version) return 'changed'
+      carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
+      return 'moved'
+    }),
+  )
+  return unlessNotReady(moving, 'unknown')
+}
+
+/** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */
+function isOfSenders(status: Status): boolean {
+  return isScheduled(status) && !status.fields?.[NEXT_RUN]
+}

@@ -1,0 +1,78 @@
+// One rule for what a search finds, whichever source has the job.
+
+import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
+import { matcherOf } from '../../../shared/where/where.ts'
+import type { Status } from '../rules/status.ts'
+import { jobIn } from './changes/steps.ts'
+import { wantedKeyOf } from './keys/wanted-key.ts'
+import { isOwnHeader } from './own-headers.ts'
+
+/** The parts of a job that a filter looks at. */
+export type Searched = Required<KeyAndValue> & {
+  readonly id: string | null
+  readonly name: string | null
+  readonly position: { readonly partition: number | null; readonly offset: number | null }
+  readonly reason: string
+}
+
+/** `keyHash`: no job whose key has another hash passes it. `isOnlyKey`: every job with that hash does. */
+export type JobTest = ((job: Searched) => boolean) & {
+  readonly keyHash: number | undefined
+  readonly isOnlyKey: boolean
+}
+
+/** Null: the filter is empty. Throws if `where` cannot be read. */
+export function jobTestOf(filter: DeadFilter = {}): JobTest | null {
+  const { jobName, reason, search, where } = filter
+  const key = wantedKeyOf(filter)
+  const isOnlyKey = (jobName ?? reason ?? search ?? where) === undefined
+  if (isOnlyKey && key === null) return null
+  const matches = where === undefined ? () => true : matcherOf(where)
+  const test = (job: Searched): boolean =>
+    (key === null || (job.key !== null && key.is(job.key))) &&
+    (jobName === undefined || job.name === jobName) &&
+    (reason === undefined || hasReason(job, reason)) &&
+    (search === undefined || hasText(job, search)) &&
+    matches(job.value)
+  return Object.assign(test, { keyHash: key?.hash, isOnlyKey })
+}
+
+function hasReason({ reason }: Searched, wanted: string): boolean {
+  return reason.includes(wanted) || (wanted.includes('<') && reasonGroupOf(reason) === wanted)
+}
+
+/** The headers that the queue adds are full of digits, and would match any search for a number. */
+function hasText({ id, name, position, reason, key, value, headers }: Searched, text: string): boolean {
+  const own = headers.filter(header => !isOwnHeader(header.name)).map(header => header.value)
+  const isMadeUp = id === `${position.partition}-${position.offset}`
+  const parts = [isMadeUp ? null : id, name, reason, key, value, ...own]
+  return (
+    text === id ||
+    text === `${position.partition}:${position.offset}` ||
+    parts.some(part => part?.includes(text) === true)
+  )
+}
+
+/** `data`: the record with the key, value and headers of the job. Null: it was deleted. */
+export function searchedIn(
+  {
+    id,
+    formerId = id,
+    name,
+    position,
+    failures,
+    postponed,
+  }: Pick<Status, 'id' | 'formerId' | 'name' | 'position' | 'failures' | 'postponed'>,
+  data: KeyAndValue | null,
+): Searched {
+  return {
+    id: formerId,
+    name: name ?? null,
+    position: position ?? { partition: null, offset: null },
+    reason: lastSetbackOf({ failures, postponed })?.reason ?? '',
+    ...jobIn(data),
+  }
+}

@@ -1,0 +1,122 @@
+// A job as a record: its dead letter, and what older releases have written to its topic for each of its runs.
+
+import { validatorFor } from '../../../shared/http/validation.ts'
+import type { ShareRules } from '../../../shared/metadata/share-config.ts'
+import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
+import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import {
+  ATTEMPTS_MARK,
+  DEAD_MARK,
+  FLOW_HEADER,
+  NAME_HEADER,
+  RUN_HEADER,
+} from '../../../shared/protocol/rest/status-limits.ts'
+import type { Position } from '../rules/attempt.ts'
+import { givenIdOf, runIdOfJob } from '../rules/names.ts'
+import { isInFlow, type Status } from '../rules/status.ts'
+import { keyError } from './changes/add.ts'
+import type { Headers } from './job-id.ts'
+
+/** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
+export type RunHeader = {
+  readonly run: string
+  readonly addedAt: number
+  readonly revision: number
+  readonly isFirst: boolean
+  readonly isRedriven: boolean
+}
+
+export function runHeaderIn(text: string): RunHeader {
+  const [run = '', addedAt, revision, ...marks] = text.split(' ')
+  return {
+    run,
+    addedAt: Number(addedAt) || 0,
+    revision: Number(revision) || 0,
+    isFirst: marks.includes('first'),
+    isRedriven: marks.includes('redriven'),
+  }
+}
+
+const SETTINGS_MARK = ' settings='
+const checkSettings = validatorFor(OwnSettings, 'body')
+
+/** The queue counts the deliveries of each record, and the dead letter is to count those of the job. */
+function attemptsMarkOf({ list, attempts }: Status): string {
+  return list === 'failed' || attempts === 0 ? '' : ATTEMPTS_MARK + attempts
+}
+
+/** A dead letter may outlast its status, and a backup may have a record without its status. */
+function settingsMarkOf({ priority, attemptsMax: attempts, backoff }: Status): string {
+  const json = JSON.stringify({ priority: priority || undefined, attempts, backoff } satisfies Record<
+    keyof OwnSettings,
+    unknown
+  >)
+  return json === '{}' ? '' : SETTINGS_MARK + json
+}
+
+/** `header`: the run header of a record or a dead letter, which any producer may have written. */
+export function settingsIn(header: string, queue: { readonly rules: ShareRules }): OwnSettings {
+  const json = header.split(SETTINGS_MARK)[1]?.split(' ')[0]
+  if (json === undefined) return {}
+  try {
+    const settings: OwnSettings = JSON.parse(json)
+    if (checkSettings(settings) !== true) return {}
+    // The queue may refuse a setting now that it took when the job was sent.
+    return Object.fromEntries(
+      Object.entries(settings).filter(([name, value]) => keyError(queue, { [name]: value }) === null),
+    )
+  } catch {
+    return {}
+  }
+}
+
+/**
+ * Returns the run header of a record in a queue's topic; null: it has none. A dead letter that a client has written back is a new job, and
+ * would pass for a repeat of the run that has died.
+ */
+export function runHeaderAmong(headers: Headers): string | null {
+  const at = headers.findLastIndex(({ name }) => name === RUN_HEADER)
+  const value = headers[at]?.value
+  if (typeof value !== 'string') return null
+  return value.endsWith(DEAD_MARK) || headers.findLastIndex(isLetterHeader) > at ? null : value
+}
+
+/** Returns the run that a record is. One that was not sent as a job is named by its position. */
+export function runAt(header: string | null, { partition, offset }: Position): string {
+  return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
+}
+
+/** The record has all of the job. */
+export function recordOfJob(status: Status, data: KeyAndValue): KeyAndValue {
+  const { run, addedAt, revision } = status
+  const own = [
+    {
+      name: RUN_HEADER,
+      value: `${run} ${addedAt} ${revision}${attemptsMarkOf(status)}${settingsMarkOf(status)}${status.list === 'failed' ? DEAD_MARK : ''}`,
+    },
+    ...jobHeadersOf(status),
+    ...(status.list === 'failed' && isInFlow(status) ? [{ name: FLOW_HEADER, value: 'true' }] : []),
+    { name: SCHEDULE_HEADERS.id, value: givenIdOf(status) },
+  ]
+  return {
+    key: headerIn(data, SCHEDULE_HEADERS.key),
+    value: data.value,
+    headers: [
+      ...(data.headers ?? []).filter(header => header.name !== SCHEDULE_HEADERS.key),
+      ...own.map(({ name, value }) => ({ name, value: Buffer.from(value) })),
+    ],
+  }
+}
+
+/** Returns what a worker is told of a job by headers, beside its id. */
+export function jobHeadersOf(status: Status): { name: string; value: string }[] {
+  const { name, addedAt, firstDueAt = addedAt } = status
+  return [
+    ...(name === undefined ? [] : [{ name: NAME_HEADER, value: name }]),
+    { name: SCHEDULE_HEADERS.runId, value: runIdOfJob(status) },
+    { name: SCHEDULE_HEADERS.dueAt, value: `${firstDueAt}` },
+  ]
+}

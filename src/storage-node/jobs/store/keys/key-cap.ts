@@ -1,0 +1,170 @@
+// The limit for the unfinished jobs of one key. A child is judged with its flow, and never again: its parent would shut it out.
+
+import type { KeyCapacityRequest } from '../../../../shared/protocol/peers/flow-messages.ts'
+import type {
+  ChangeError,
+  ChangeOf,
+  ChangeResult,
+} from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
+import { jobsMaxOf } from '../../rules/keys/lane.ts'
+import { isFinished, type Status } from '../../rules/status.ts'
+import type { Row } from '../../rules/table/status-table.ts'
+import { keyHashOf, refusal } from '../changes/steps.ts'
+import type { Store } from '../store.ts'
+import type { Transaction } from '../transaction.ts'
+import { keysBelow } from './expected-children.ts'
+
+const KEY_SHOWN = 200
+
+/** The jobs of a flow that have one key in one queue. */
+export type Part = { readonly queue: string; readonly key: Content; readonly ids: string[] }
+type OwnPart = Omit<Part, 'queue'>
+
+/** Returns why a job cannot be added with its descendants in this queue; null: it can. `replaced`: the job whose place it takes. */
+export function sendError(
+  transaction: Transaction,
+  { id = '', key, descendants = [], fields }: ChangeOf<'add'>,
+  replaced: Status | undefined,
+): ChangeResult | null {
+  const { store } = transaction
+  const { queue } = store
+  if ((descendants.length === 0 && key == null) || store.keys.lanes === null) return null
+  // A job scheduler of BullMQ would end if its next run were refused.
+  if (fields?.[NEXT_RUN]) return null
+  for (const part of partsOf(key, descendants, { queue, id })) {
+    if (part.queue !== queue) continue
+    const freed = Number(replaced?.keyHash === keyHashOf(part.key) && !isFinished(replaced!))
+    const error = sizeError(store, part) ?? fullError(transaction, part.key, part.ids.length, freed)
+    if (error !== null) return error
+  }
+  return null
+}
+
+/** The same for the children that a job gets later. Only their own number counts, or parents could fill their key and wait for ever. */
+export function childrenCapError(
+  { store }: Transaction,
+  key: Content | undefined,
+  descendants: readonly Descendant[],
+): ChangeResult | null {
+  const own = partsOf(key, descendants).filter(({ queue }) => queue === store.queue)
+  return firstError(own, part => sizeError(store, part))
+}
+
+/** Judges the children of flows whose roots are in other queues, and holds the room of those that fit. */
+export async function holdCapacity(
+  store: Store,
+  { flows, givesBack }: KeyCapacityRequest,
+): Promise<(ChangeError | null)[]> {
+  const { expected } = store.keys
+  expected.dropLapsed()
+  for (const ticket of givesBack) expected.giveBack(ticket)
+  if (flows.length === 0 || !expected.hasLimits) return flows.map(() => null)
+  await expected.load()
+  return store.write(transaction => flows.map(flow => holdCapacityOf(transaction, flow)?.error ?? null))
+}
+
+function holdCapacityOf(
+  transaction: Transaction,
+  { ticket, isSend, parts }: KeyCapacityRequest['flows'][number],
+): ChangeResult | null {
+  const { store } = transaction
+  const { expected } = store.keys
+  const limited = parts.filter(({ key }) => maxFor(store, key) < Number.POSITIVE_INFINITY)
+  const tooLarge = firstError(limited, part => sizeError(store, part))
+  if (tooLarge !== null || !isSend) return tooLarge
+  // A flow may be sent twice, and its children may be here or on their way.
+  const absent = limited.map(({ key, ids }) => ({
+    key,
+    ids: ids.filter(id => !isUnfinished(store.rowOf('status', id))),
+  }))
+  const full = firstError(absent, ({ key, ids }) =>
+    fullError(transaction, key, ids.filter(id => expected.keyHashOf(id) === undefined).length),
+  )
+  if (full !== null) return full
+  const children = absent.flatMap(({ key, ids }) => {
+    const keyHash = keyHashOf(key)!
+    return ids.map(id => ({ id, keyHash }))
+  })
+  expected.hold(ticket, children)
+  return null
+}
+
+/** `above`: the job above them counts too. */
+export function partsOf(
+  key: Content | undefined,
+  descendants: readonly Descendant[],
+  above?: Pick<Descendant, 'queue' | 'id'>,
+): Part[] {
+  const parts = new Map<string, Part>()
+  const count = ({ queue, id }: Pick<Descendant, 'queue' | 'id'>, key: Content | undefined): void => {
+    if (key == null) return
+    const name = `${queue} ${keyHashOf(key)}`
+    if (!parts.has(name)) parts.set(name, { queue, key, ids: [] })
+    parts.get(name)!.ids.push(id.toWellFormed())
+  }
+  if (above !== undefined) count(above, key)
+  for (const [i, own] of keysBelow(key, descendants).entries()) count(descendants[i]!, own)
+  return [...parts.values()]
+}
+
+function firstError(
+  parts: readonly OwnPart[],
+  errorOf: (part: OwnPart) => ChangeResult | null,
+): ChangeResult | null {
+  return parts.values().map(errorOf).find(Boolean) ?? null
+}
+
+function maxFor({ rules, keys }: Store, key: Content): number {
+  return jobsMaxOf(rules, keys.lanes?.get(keyHashOf(key)!)?.own ?? null) || Number.POSITIVE_INFINITY
+}
+
+function sizeError(store: Store, { key, ids }: OwnPart): ChangeResult | null {
+  const max = maxFor(store, key)
+  if (ids.length <= max) return null
+  return refusal(
+    'KEY_IS_FULL',
+    `the flow has ${ids.length} jobs with the key ${shown(key)} for ${store.queue}, where a key may have ${max} unfinished jobs. Add its children in parts, or raise maxJobsPerKey`,
+  )
+}
+
+function fullError(transaction: Transaction, key: Content, jobs: number, freed = 0): ChangeResult | null {
+  const max = maxFor(transaction.store, key)
+  if (max === Number.POSITIVE_INFINITY) return null
+  const count = unfinishedOf(transaction, keyHashOf(key)!, max - jobs) - freed
+  if (count + jobs <= max) return null
+  return refusal(
+    'KEY_IS_FULL',
+    `the key ${shown(key)} has ${count} unfinished jobs in ${transaction.store.queue}, and may have ${max}. Send again when some have finished, or raise maxJobsPerKey`,
+  )
+}
+
+/** Children on their way count too. What the transaction has done is looked at only if the count may be above `enough`. */
+function unfinishedOf({ store, latest, effects }: Transaction, keyHash: number, enough: number): number {
+  const { expected } = store.keys
+  let count = store.keys.required.get(keyHash)?.unfinished ?? 0
+  const most = count + expected.countOf(keyHash) + latest.size + effects.length
+  if (most <= enough) return most
+  expected.dropSettled()
+  count += expected.countOf(keyHash)
+  for (const child of effects.of('expectedChild'))
+    if (child.keyHash === keyHash && expected.keyHashOf(child.id) !== keyHash) count += 1
+  for (const [id, status] of latest) {
+    if (status !== null && status.keyHash !== keyHash) continue
+    const row = store.rowOf('status', id)
+    const wasCounted = row?.keyHash === keyHash && isUnfinished(row)
+    const hasArrived = status?.parent !== undefined && expected.keyHashOf(id) === keyHash
+    count += Number(status !== null && !isFinished(status)) - Number(wasCounted) - Number(hasArrived)
+  }
+  return count
+}
+
+function isUnfinished(row: Row | undefined): boolean {
+  return row !== undefined && row.list !== 'completed' && row.list !== 'failed'
+}
+
+function shown(key: Content): string {
+  return JSON.stringify(key).slice(0, KEY_SHOWN)
+}

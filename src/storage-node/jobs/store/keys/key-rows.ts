@@ -1,0 +1,88 @@
+// What a queue stores of a key. Each row has in its placing all that its lane needs.
+
+import { rateIn } from '../../../../shared/metadata/share-config.ts'
+import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
+import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
+import { headerIn } from '../../../../shared/protocol/kafka/scheduled-record.ts'
+import type { KeySettings, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
+import { bytesOf, contentOf } from '../../../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { shownRecord } from '../../../delivery/shown-record.ts'
+import { PAUSED } from '../../rules/keys/lane.ts'
+import type { Status } from '../../rules/status.ts'
+import { packed } from '../../rules/table/limit-rows.ts'
+import { turnOf } from '../../rules/table/turn.ts'
+import { capacityCheck } from '../capacity.ts'
+import { keyHashOf } from '../changes/steps.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
+
+/** `until` null: it is paused. */
+export type StoredHold = { readonly key: Content; readonly until: number | null }
+export type StoredSettings = KeySettings & { readonly key: Content }
+
+export function keyIn(data: KeyAndValue | null): Content {
+  return data === null ? null : contentOf(headerIn(data, SCHEDULE_HEADERS.key))
+}
+
+/** Its row expires when the rate has forgotten all starts. */
+export function putRate(transaction: OpenTransaction, keyHash: number, allowedAtUs: number): void {
+  const sortKey = Math.ceil(allowedAtUs / 1_000)
+  transaction.setRow(
+    'keyRate',
+    keyHash,
+    {},
+    { list: 'keyRates', sortKey, turn: turnOf(allowedAtUs), keyHash },
+  )
+}
+
+/** A longer hold stays, and so does a pause. */
+export function holdKeyOf(transaction: Transaction, { keyHash, dataAt }: Status, ms: number): void {
+  if (keyHash === undefined) return
+  const until = transaction.now + ms
+  const known = transaction.row<StoredHold>('keyHold', keyHash)
+  if (known !== undefined && (known.until ?? PAUSED) >= until) return
+  putHold(transaction, keyHash, { key: shortened(keyIn(transaction.record(dataAt))), until })
+}
+
+/** The key of a Kafka record may be as large as the record. */
+export function shortened(key: Content): Content {
+  return shownRecord({ timestamp: 0, key: bytesOf(key), value: null }).key
+}
+
+function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): void {
+  transaction.setRow('keyHold', keyHash, hold, {
+    list: 'keyHolds',
+    sortKey: hold.until ?? PAUSED,
+    keyHash,
+  })
+}
+
+/** Returns false, and does nothing, if it needs a row for which there is no room. The rate must be well-formed. */
+export function setKey(
+  transaction: Transaction,
+  { key: whole, isPaused, resets = false, ...given }: SetKeyBody,
+): boolean {
+  const keyHash = keyHashOf(whole)!
+  const key = shortened(whole)
+  const hold = transaction.row<StoredHold>('keyHold', keyHash)
+  const known = transaction.row<StoredSettings>('keySettings', keyHash)
+  const hasSettings = Object.keys(given).length > 0
+  // To pause a key must be possible when its jobs have filled the queue.
+  const isNew = transaction.store.keys.required.get(keyHash) === undefined
+  if (isNew && (hasSettings || isPaused === true) && capacityCheck(transaction)(1) !== null) return false
+
+  if (isPaused === true) putHold(transaction, keyHash, { key, until: null })
+  else if (isPaused === false && hold !== undefined) transaction.deleteRow('keyHold', keyHash)
+  if (hasSettings) {
+    const settings: StoredSettings = { ...(!resets && known), ...given, key }
+    const { weight = 1, maxRunning, maxJobs, rate } = settings
+    const intervalUs = rate === undefined ? undefined : (rateIn(rate)?.intervalUs ?? 0)
+    const placing = {
+      list: 'keySettings',
+      ...packed({ weight, maxRunning, maxJobs, intervalUs }),
+      keyHash,
+    } as const
+    transaction.setRow('keySettings', keyHash, settings, placing)
+  } else if (resets && known !== undefined) transaction.deleteRow('keySettings', keyHash)
+  return true
+}

@@ -1,0 +1,31 @@
+import { DmqError } from '../../../../shared/base/errors.ts'
+import { digestOf } from '../../../../shared/io/fingerprint.ts'
+import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { idHashOfDigest } from '../../log/id-hash.ts'
+
+/** `hash`: as the rows of its jobs have it. */
+export type WantedKey = { readonly hash: number; is(key: Buffer): boolean }
+
+export type NamedKey = {
+  readonly key?: NonNullable<Content> | undefined
+  readonly keySha256?: string | undefined
+}
+
+/** A key that does not fit into a URL, or is not text, is named by its SHA-256. Null: the request names none. */
+export function wantedKeyOf({ key, keySha256 }: NamedKey): WantedKey | null {
+  if (key !== undefined && keySha256 !== undefined)
+    throw new DmqError('INVALID_REQUEST', 'give either key or keySha256')
+  if (key !== undefined) {
+    const bytes = bytesOf(key)!
+    return { hash: hashOf(digestOf(bytes)), is: other => other.equals(bytes) }
+  }
+  if (keySha256 === undefined) return null
+  const digest = Buffer.from(keySha256, 'hex').toString('binary')
+  return { hash: hashOf(digest), is: other => digestOf(other) === digest }
+}
+
+/** 0 stands for the jobs without a key. */
+function hashOf(digest: string): number {
+  return idHashOfDigest(digest)[0] || 1
+}

@@ -1,0 +1,498 @@
+import { assert } from '../../../shared/base/assert.ts'
+import { jsonBytesAtMost } from '../../../shared/base/json-size.ts'
+import type { Soon } from '../../../shared/base/soon.ts'
+import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
+import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/job-read-schemas.ts'
+import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
+import { RECORD_OVERHEAD } from '../log/batch-rules.ts'
+import { delayedRecordOf } from '../log/id-holders.ts'
+import type { OwnRecord, RowName } from '../log/job-keys.ts'
+import {
+  hashOf,
+  hashOfRow,
+  type Kind,
+  partRecord,
+  rowNameIn,
+  rowNameOf,
+  rowRecord,
+  rowTombstone,
+  tombstone,
+} from '../log/job-keys.ts'
+import { NotLeaderOrNotReady } from '../log/not-ready.ts'
+import type { IdHash } from '../rules/due-table.ts'
+import { type DispatchState, NO_DISPATCH_STATE } from '../rules/limits.ts'
+import { ALIAS, aliasesOf } from '../rules/names.ts'
+import type { Status } from '../rules/status.ts'
+import type { Moment } from '../rules/step.ts'
+import type { List, Placing, Row } from '../rules/table/status-table.ts'
+import { MARKS, placingOfJob, turnOf } from '../rules/table/turn.ts'
+import { type Counters, runOf } from './counters.ts'
+import { Effects } from './effects.ts'
+import type { Operation } from './reader.ts'
+import { Reader } from './reader.ts'
+import type { Store } from './store.ts'
+
+/** The events of so many transactions are kept. Each takes the key of the one that many before it. */
+export const EVENT_RECORDS = 4_096
+export const EVENTS_MS = 3_600_000
+/** Consumers and copies fetch a megabyte at a time. */
+const BYTES_USUAL = 900_000
+/** For the counters, and for the keys and headers of the records that come last. */
+const RESERVED_BYTES = 2_048
+const ROW_OVERHEAD = RECORD_OVERHEAD + 96
+
+/** `resultAt`: the offset of a result that has its own record. */
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at'> & { readonly resultAt?: number }
+export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
+export type Alias = { readonly id: string }
+
+export type StoredNote = {
+  readonly name: string
+  readonly value: string
+  readonly expiresAt: number | null
+  readonly sortKey: number | null
+  /** Only in the reservation of an id: when its job was added. */
+  readonly addedAt?: number
+}
+
+/** `base`: the offset of the batch. */
+type Pending = OwnRecord | ((base: number) => OwnRecord)
+
+/** Returns an offset that {@link Transaction.add} has given, or a real one, as it is once the batch lies at `base`. */
+export function offsetAt(offset: number, base: number): number {
+  return offset < 0 ? base - offset - 1 : offset
+}
+
+/** `json`: its value as it is stored. Null: it is deleted. */
+type NewRow = { readonly value: object | string; readonly json: string; readonly placing: Placing } | null
+
+/** What a transaction has done up to one moment. */
+export type Savepoint = {
+  readonly records: number
+  readonly changes: number
+  readonly events: number
+  readonly effects: number
+  readonly takenIds: number
+  readonly listeners: number
+  readonly estimated: number
+  readonly measured: number
+  readonly bytes: number
+  readonly newRows: number
+  readonly counters: Counters
+  readonly isEmpty: boolean
+}
+
+/** A transaction between its operations. Only those can read, so no read is left without its retry. */
+export type OpenTransaction = Omit<
+  Transaction,
+  'run' | 'recordAt' | 'valueAt' | 'row' | 'text' | 'status' | 'statusAt' | 'record' | 'note' | 'delete'
+> & {
+  run<T>(operation: Operation<Transaction, T>): Soon<T>
+}
+
+/** A transaction that is appended. `statuses`: those that it has changed; null: removed. */
+export type Written = {
+  readonly now: number
+  readonly counters: Counters
+  readonly statuses: ReadonlyMap<string, Status | null>
+  readonly effects: Effects
+  readonly hasEvents: boolean
+  readonly newRows: number
+}
+
+/** Changes of jobs that are stored in one batch. It reads its own writes, but the lists of the table show none of them yet. */
+export class Transaction extends Reader {
+  readonly now: number
+  readonly effects = new Effects()
+  counters: Counters
+  /** How many jobs and links it has taken capacity for. */
+  newRows = 0
+  readonly #before: Counters
+  /** The records that are found by their offsets, in their order. */
+  readonly #records: Pending[] = []
+  /** Only the last version of a status or of another row is written. */
+  readonly #statuses = new Map<string, Status | null>()
+  readonly #rows = new Map<RowName, NewRow>()
+  /** Each change of those two, with the entry that it has replaced. */
+  readonly #changes: (readonly [Map<string, unknown>, key: string, before: unknown])[] = []
+  readonly #events: NewEvent[] = []
+  readonly #takenIds: string[] = []
+  readonly #listeners: ((isStored: boolean) => void)[] = []
+  /** It has an upper bound for each of the `#estimated` from `#measured` on. Most transactions are far from full, and never need their exact sizes. */
+  #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
+  readonly #estimated: object[] = []
+  #measured = 0
+  readonly #bytesMax: number
+
+  constructor(store: Store, counters: Counters) {
+    super(store)
+    this.now = store.schedule.now
+    this.counters = this.#before = counters
+    this.#bytesMax = store.batchBytesMax
+  }
+
+  // Its size.
+
+  get isEmpty(): boolean {
+    return (
+      this.#records.length + this.#changes.length + this.#events.length === 0 &&
+      this.counters === this.#before
+    )
+  }
+
+  /** True: work on many jobs should stop here, and leave the rest to the next transaction. */
+  get isHalfFull(): boolean {
+    return this.#exceeds(Math.min(BYTES_USUAL, this.#bytesMax) / 2)
+  }
+
+  /** True: the largest status may not fit any more. */
+  get isNearlyFull(): boolean {
+    return !this.isEmpty && this.#exceeds(0.75 * Math.min(BYTES_USUAL, this.#bytesMax))
+  }
+
+  #exceeds(bytes: number): boolean {
+    if (this.#bytes <= bytes) return false
+    for (; this.#measured < this.#estimated.length; this.#measured++) {
+      const value = this.#estimated[this.#measured]!
+      this.#bytes += Buffer.byteLength(JSON.stringify(value)) - jsonBytesAtMost(value)
+    }
+    return this.#bytes > bytes
+  }
+
+  #estimate(value: object): void {
+    this.#estimated.push(value)
+    this.#bytes += jsonBytesAtMost(value)
+  }
+
+  /** Counts bytes that will be stored at the end. */
+  reserve(bytes: number): void {
+    this.#bytes += bytes
+  }
+
+  // Taking changes back.
+
+  savepoint(): Savepoint {
+    return {
+      records: this.#records.length,
+      changes: this.#changes.length,
+      events: this.#events.length,
+      effects: this.effects.length,
+      takenIds: this.#takenIds.length,
+      listeners: this.#listeners.length,
+      estimated: this.#estimated.length,
+      measured: this.#measured,
+      bytes: this.#bytes,
+      newRows: this.newRows,
+      counters: this.counters,
+      isEmpty: this.isEmpty,
+    }
+  }
+
+  rollBack(to: Savepoint): void {
+    for (const [map, key, before] of this.#changes.splice(to.changes).reverse())
+      if (before === undefined) map.delete(key)
+      else map.set(key, before)
+    this.#records.length = to.records
+    this.#events.length = to.events
+    this.effects.truncate(to.effects)
+    this.#takenIds.length = to.takenIds
+    this.#listeners.length = to.listeners
+    this.#estimated.length = to.estimated
+    this.#measured = to.measured
+    this.#bytes = to.bytes
+    this.newRows = to.newRows
+    this.counters = to.counters
+  }
+
+  /** Takes back what was done since a savepoint, if the batch would be too large with that. Returns whether it stays. */
+  keepIfItFits(since: Savepoint): boolean {
+    if (!this.#exceeds(since.isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
+    this.rollBack(since)
+    return false
+  }
+
+  protected override runOnce<T>(operation: Operation<this, T>): T {
+    const savepoint = this.savepoint()
+    try {
+      return operation(this)
+    } catch (error) {
+      this.rollBack(savepoint)
+      throw error
+    }
+  }
+
+  #change<Value>(map: Map<string, Value>, key: string, value: Value): void {
+    this.#changes.push([map, key, map.get(key)])
+    map.set(key, value)
+  }
+
+  // Counters.
+
+  count(name: 'lastTurn' | 'lastId' | 'lastEvents' | 'completed' | 'failed'): number {
+    return ++this.#newCounters()[name]
+  }
+
+  get direct(): DispatchState {
+    return this.counters.direct ?? NO_DISPATCH_STATE
+  }
+
+  set direct(direct: DispatchState) {
+    if (direct !== this.counters.direct) this.#newCounters().direct = direct
+  }
+
+  /** A savepoint keeps the old ones. This runs several times for each job, and a spread would take far longer. */
+  #newCounters(): { -readonly [Name in keyof Counters]: Counters[Name] } {
+    const { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept } = this.counters
+    this.counters = { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept }
+    return this.counters
+  }
+
+  /** Returns the moment of one step, which uses up a sequence number. */
+  nextMoment(): Moment {
+    const sequence = this.count('lastTurn')
+    return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.store.rules }
+  }
+
+  /** Returns the serial of a job whose first step comes next. Undefined: a node of an older release may have to read it. */
+  get nextSerial(): number {
+    return this.counters.lastTurn + 1
+  }
+
+  // Statuses.
+
+  /** Those that it has changed. Null: it is removed. */
+  get latest(): ReadonlyMap<string, Status | null> {
+    return this.#statuses
+  }
+
+  override status(id: string): Status | undefined {
+    const own = this.#statuses.get(id)
+    return own === undefined ? super.status(id) : (own ?? undefined)
+  }
+
+  statusAt(row: Row | undefined): Status | undefined {
+    const stored = this.valueAt<Status>(row)
+    const own = stored && this.#statuses.get(stored.id)
+    return own === undefined ? stored : (own ?? undefined)
+  }
+
+  put(status: Status): void {
+    this.#setStatus(status.id, status)
+    this.#estimate(status)
+    for (const alias of aliasesOf(status)) this.#putAlias(alias, status)
+  }
+
+  #putAlias(alias: string, { id, formerId, addedAt }: Status): void {
+    if (!this.hasChanged('alias', alias) && this.store.rowOf('alias', alias) !== undefined) return
+    const sortKey = alias === ALIAS.namesake(id) ? hashOf('status', formerId)[0] : 0
+    this.setRow('alias', alias, { id } satisfies Alias, { list: 'aliases', sortKey, turn: turnOf(addedAt) })
+  }
+
+  delete(id: string): void {
+    const status = this.status(id)
+    for (const alias of status === undefined ? [] : aliasesOf(status)) this.deleteRow('alias', alias)
+    this.#setStatus(id, null)
+  }
+
+  #setStatus(id: string, status: Status | null): void {
+    this.#change(this.#statuses, id, status)
+    this.#bytes += ROW_OVERHEAD + 3 * id.length
+  }
+
+  /** A record that is due by the time of the append stays: its sender counts on its run. */
+  cancelDelayedRecord(id: string): void {
+    this.#takenIds.push(id)
+    this.#bytes += RECORD_OVERHEAD + 16 + 3 * id.length
+  }
+
+  // Other records.
+
+  /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of its value and its headers. */
+  add(record: Pending, name: string, bytes: number): number {
+    this.#bytes += ROW_OVERHEAD + 3 * name.length + bytes
+    return -this.#records.push(record)
+  }
+
+  /** The same for the data or the result of a job. */
+  addPart(kind: 'data' | 'result', id: string, content: KeyAndValue): number {
+    const { value, headers } = content
+    return this.add(partRecord(kind, id, value, headers), id, contentBytes(content))
+  }
+
+  deletePart(kind: 'data' | 'result' | 'logLine', name: string): void {
+    this.add(partRecord(kind, name, null), name, 0)
+  }
+
+  override record(offset: number): KeyAndValue | null {
+    return offset < 0 ? dataOf(this.#records[-offset - 1] as OwnRecord) : super.record(offset)
+  }
+
+  override row<T extends object>(kind: Kind, name: string | number): T | undefined {
+    const own = this.#rows.get(rowNameOf(kind, name))
+    return own === undefined ? super.row<T>(kind, name) : (own?.value as T | undefined)
+  }
+
+  override text(kind: Kind, name: string): string | undefined {
+    const own = this.#rows.get(rowNameOf(kind, name))
+    return own === undefined ? super.text(kind, name) : own?.json
+  }
+
+  hasChanged(kind: Kind, name: string | number): boolean {
+    return this.#rows.has(rowNameOf(kind, name))
+  }
+
+  /** An object is stored as JSON, and a text as it is. */
+  setRow(kind: Kind, name: string | number, value: object | string, placing: Placing): void {
+    const json = typeof value === 'string' ? value : JSON.stringify(value)
+    this.#setRow(rowNameOf(kind, name), { value, json, placing })
+  }
+
+  deleteRow(kind: Kind, name: string | number): void {
+    this.#setRow(rowNameOf(kind, name), null)
+  }
+
+  /** For a row whose kind and name only its record tells. */
+  deleteRowOf({ key }: KeyAndValue): void {
+    this.#setRow(rowNameIn(key!), null)
+  }
+
+  #setRow(name: RowName, row: NewRow): void {
+    this.#change(this.#rows, name, row)
+    this.#bytes += ROW_OVERHEAD + Buffer.byteLength(name) + (row === null ? 0 : Buffer.byteLength(row.json))
+  }
+
+  /** Undefined too if it has expired. */
+  note(name: string): StoredNote | undefined {
+    const note = this.row<StoredNote>('note', name)
+    return note !== undefined && (note.expiresAt ?? Number.POSITIVE_INFINITY) > this.now ? note : undefined
+  }
+
+  setNote(name: string, note: StoredNote | null): void {
+    if (note === null) return this.deleteRow('note', name)
+    this.setRow('note', name, note, {
+      list: note.sortKey === null ? 'notes' : 'sortedNotes',
+      sortKey: note.sortKey ?? note.expiresAt ?? Number.POSITIVE_INFINITY,
+      turn: turnOf(0, note.addedAt !== undefined && note.expiresAt !== null ? MARKS.reservesId : 0),
+    })
+  }
+
+  /** Returns the index of the event among those of this transaction. */
+  emit(event: NewEvent, job?: Pick<Status, 'formerId'>): number {
+    const givenId = job?.formerId
+    const stored = givenId === undefined ? event : { ...event, givenId }
+    this.#estimate(stored)
+    this.#bytes += 1
+    return this.#events.push(stored) - 1
+  }
+
+  tellIfDrained(): void {
+    const { store } = this
+    if (!isDrained(store, this.#statuses)) return
+    store.owesDrained = store.isBehind
+    if (!store.isBehind) this.emit({ event: 'drained' })
+  }
+
+  // Its end.
+
+  /** `listener` is called when this is appended, or has failed. */
+  whenEnded(listener: (isStored: boolean) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  end(isStored: boolean): void {
+    for (const listener of this.#listeners) listener(isStored)
+  }
+
+  /** Throws `NotLeaderOrNotReady`, or `IdsChanged`. */
+  append(): Written {
+    const { store, now, effects, newRows } = this
+    const statuses = this.#statuses
+    const hasFinished =
+      this.counters.completed + this.counters.failed > this.#before.completed + this.#before.failed
+    if (hasFinished) this.tellIfDrained()
+    const base = store.schedule.held.end
+    const events = this.#events.map(one =>
+      one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },
+    )
+    if (events.length > 0) {
+      const number = this.count('lastEvents')
+      const stored: StoredEvents = { at: now, events }
+      this.setRow('events', number % EVENT_RECORDS, stored, {
+        list: 'events',
+        sortKey: number,
+        turn: turnOf(now),
+      })
+    }
+    if (this.counters !== this.#before) {
+      this.setRow('counters', '', this.counters, { list: 'counters', sortKey: 0 })
+    }
+
+    const records: (OwnRecord | KeyAndValue)[] = this.#records.map(record =>
+      typeof record === 'function' ? record(base) : record,
+    )
+    for (const id of this.#takenIds)
+      if ((delayedRecordOf(store.schedule, id)?.due ?? 0) > store.schedule.now)
+        records.push(tombstone(Buffer.from(id)))
+    const remembered: (readonly [offset: number, value: object, length: number])[] = []
+    const newData: number[] = []
+    const write = (name: RowName, id: IdHash, row: NewRow, isReadSoon: boolean): void => {
+      const offset = store.table.offsetOf(id)
+      store.forgetAt(offset)
+      // A row that this transaction has both added and deleted leaves no record.
+      if (row === null) return void (offset !== undefined && records.push(rowTombstone(name, id)))
+      if (isReadSoon) remembered.push([base + records.length, row.value as object, row.json.length])
+      records.push(rowRecord(name, row.json, row.placing, id))
+    }
+    for (const [name, row] of this.#rows) write(name, hashOfRow(name), row, row?.placing.list === 'links')
+    for (const [id, changed] of statuses) {
+      const status = changed && placedAt(changed, base)
+      const row = status && {
+        value: status,
+        json: JSON.stringify(status),
+        placing: placingOfJob(status, Boolean(status.fields?.[NEXT_RUN])),
+      }
+      write(rowNameOf('status', id), hashOf('status', id), row, true)
+      // No worker asks for the data of a job that runs.
+      if (status?.list === 'active') store.forgetAt(status.dataAt)
+      else if (status !== null && status.dataAt >= base) newData.push(status.dataAt)
+    }
+
+    if (records.length > 0 && !store.schedule.append(records)) throw new NotLeaderOrNotReady()
+    assert(
+      store.schedule.held.end === base + records.length,
+      'each record lies at the offset that its status names',
+    )
+    for (const [offset, value, length] of remembered) store.remember(offset, value, length)
+    for (const offset of newData) store.rememberData(offset, dataOf(records[offset - base] as OwnRecord))
+    return { now, counters: this.counters, statuses, effects, hasEvents: events.length > 0, newRows }
+  }
+}
+
+/** For a record of {@link Transaction.addPart}, which has bytes and no texts. */
+function dataOf({ value, headers }: OwnRecord): KeyAndValue {
+  return { key: null, value, headers } as KeyAndValue
+}
+
+const TO_RUN: readonly List[] = ['ready', 'prioritized', 'active']
+
+/** True if no job is left to run with these changes. */
+function isDrained(store: Store, changed: ReadonlyMap<string, Status | null>): boolean {
+  const isToRun = (list: List | undefined): number => Number(list !== undefined && TO_RUN.includes(list))
+  let left = TO_RUN.reduce((sum, list) => sum + store.table.count(list), 0)
+  if (left > changed.size) return false
+  for (const [id, status] of changed)
+    left += isToRun(status?.list) - isToRun(store.table.listOf(hashOf('status', id)))
+  return left === 0
+}
+
+function placedAt(status: Status, base: number): Status {
+  const { dataAt, log, resultAt } = status
+  if (dataAt >= 0 && (resultAt ?? 0) >= 0 && (log?.lastAt ?? 0) >= 0) return status
+  return {
+    ...status,
+    dataAt: offsetAt(dataAt, base),
+    resultAt: resultAt && offsetAt(resultAt, base),
+    log: log && { ...log, lastAt: offsetAt(log.lastAt, base) },
+  }
+}

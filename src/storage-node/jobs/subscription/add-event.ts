@@ -1,0 +1,88 @@
+// Stores the job of an event. It is never a duplicate, and replaces nothing: the cursor has decided that it is new.
+
+import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import type { Past } from '../migration/records/old-job.ts'
+import { partsIdOf } from '../rules/names.ts'
+import { firstAvailableAt, isRunnable, type Status } from '../rules/status.ts'
+import { dataOfRecord, factsOfRecord, mayBeId } from '../store/changes/record-jobs.ts'
+import { carryOut, keyHashOf } from '../store/changes/steps.ts'
+import { type JobTest, searchedIn } from '../store/job-filter.ts'
+import { headerText } from '../store/job-id.ts'
+import type { Transaction } from '../store/transaction.ts'
+import type { EventJob } from './event-job.ts'
+import type { Event } from './topics.ts'
+
+/** `turn`: the sequence number that a barrier has kept for it. */
+type Placing = {
+  readonly runId: string
+  readonly turn: number | undefined
+  readonly isReplay: boolean
+  readonly past?: Past | undefined
+}
+
+export function addEvent(
+  transaction: Transaction,
+  event: Event,
+  job: EventJob,
+  { runId, turn = 0, isReplay, past }: Placing,
+): void {
+  const { now } = transaction
+  const id = past?.facts.id ?? freeIdOf(transaction, job, runId)
+  const addedAt = event.timestamp < 0 ? now : event.timestamp
+  const origin = `@${event.partition}-${event.offset}`
+  const status: Status = {
+    ...factsOfRecord(transaction, id, job, addedAt),
+    runId,
+    turn,
+    // Or a replay of yesterday would raise the alert for jobs that wait.
+    availableAt: isReplay ? now : firstAvailableAt(addedAt, now),
+    run: origin,
+    origin,
+    undecoded: job.undecoded,
+    ...past?.facts,
+  }
+  const { attempts, attemptsMax = transaction.store.rules.deliveriesMax, failures } = status
+  if (job.fault !== undefined) fail(transaction, status, job.fault)
+  else if (attempts < attemptsMax) carryOut(transaction, status, { type: 'takeIn', dueAt: past?.dueAt })
+  else
+    fail(transaction, { ...status, failures: undefined }, failures?.[0]?.reason ?? 'it has no attempt left')
+}
+
+/** The id of a delayed record names its job, unless another has it. Any producer may have copied that header. */
+function freeIdOf(transaction: Transaction, { headers }: EventJob, runId: string): string {
+  const given = headerText(headers, SCHEDULE_HEADERS.id)
+  if (given !== undefined && mayBeId(given) && transaction.status(given) === undefined) return given
+  let id = runId
+  while (transaction.status(id) !== undefined) id = `${runId}~${transaction.count('lastTurn')}`
+  return id
+}
+
+/** A dead letter without the bytes would pass for that of a tombstone. */
+function fail(transaction: Transaction, status: Status, reason: string): void {
+  carryOut(transaction, status, { type: 'fail', reason, wantsLetter: status.undecoded !== 'lost' })
+}
+
+export function isMatchOf(
+  test: JobTest,
+  { partition, offset }: Event,
+  job: EventJob,
+  runId: string,
+): boolean {
+  const id = headerText(job.headers, SCHEDULE_HEADERS.id) ?? runId
+  const name = headerText(job.headers, NAME_HEADER)
+  return test(searchedIn({ id, name, position: { partition, offset } }, dataOfRecord(job)))
+}
+
+/** Stores what a retry has made of a job that was not decoded. Returns true if it runs as it is. */
+export function storeRetried(transaction: Transaction, status: Status, job: EventJob | null): boolean {
+  if (!isRunnable(status) || (job?.undecoded !== undefined && job.fault === undefined)) return true
+  if (job === null) carryOut(transaction, status, { type: 'remove', isSilent: false, as: 'lost' })
+  else if (job.fault !== undefined) fail(transaction, status, job.fault)
+  else {
+    const dataAt = transaction.addPart('data', partsIdOf(status), dataOfRecord(job))
+    transaction.put({ ...status, keyHash: keyHashOf(contentOf(job.key)), dataAt, undecoded: undefined })
+  }
+  return false
+}

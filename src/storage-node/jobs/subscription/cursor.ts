@@ -1,0 +1,282 @@
+// How far a queue has read its topic, as a pure value. It is stored in the same commit as the jobs of the events before it.
+
+import { assert } from '../../../shared/base/assert.ts'
+import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { TakeOver } from '../migration/records/old-records.ts'
+
+/** By partition. */
+type Offsets = readonly number[]
+
+/** It reads from `next` up to `ends`. `gates`: as those of the cursor. */
+export type Replay = {
+  readonly generation: number
+  readonly next: Offsets
+  readonly ends: Offsets
+  readonly gates: readonly Offsets[]
+}
+/** It skips the matching events before `ends`, and those of the replays up to `generation`. */
+type Purge = { readonly filter: DeadFilter; readonly ends: Offsets; readonly generation: number }
+
+export type Cursor = {
+  /** The config with which it has begun. */
+  readonly from: string
+  readonly topicId: string
+  readonly lineage: string
+  readonly next: Offsets
+  /** The leader epoch of the record before `next`, by which a later leader finds a cut. */
+  readonly epochs: readonly number[]
+  /** Offsets that were deleted before they were read. */
+  readonly lost: readonly number[]
+  /** The offsets before these have had jobs already, for other records. So their jobs have `generation` in their run ids. */
+  readonly reusedBefore: Offsets
+  readonly generation: number
+  /** Of all replays and steps back. It follows the time, so that a log which was restored gives none out again. */
+  readonly lastGeneration: number
+  /** The ends of the topic at each time when it got more partitions. Keys have moved then, so nothing behind a gate is read before all in front of it. */
+  readonly gates: readonly Offsets[]
+  readonly purges: readonly Purge[]
+  readonly replays: readonly Replay[]
+  /** The last requests for replays, with their responses. */
+  readonly requests: readonly { readonly id: string; readonly events: number }[]
+  /** Only while it takes over from the share group of its queue. */
+  readonly takeOver?: TakeOver | undefined
+}
+
+/** One reader in one partition. `replay`: the generation of that; null: it is the cursor itself. */
+export type Lane = { readonly partition: number; readonly replay: number | null }
+export type Source = Pick<Cursor, 'topicId' | 'lineage'>
+
+export const NO_EPOCH = -1
+const REQUESTS_KEPT = 20
+
+function nextGeneration(cursor: Cursor | undefined, now: number): number {
+  return Math.max((cursor?.lastGeneration ?? 0) + 1, Math.floor(now))
+}
+
+/** `before`: the cursor of an earlier queue with this log, or in an earlier topic with this name. */
+export function started(
+  before: Cursor | undefined,
+  from: string,
+  source: Source,
+  next: Offsets,
+  now: number,
+): Cursor {
+  const generation = before === undefined ? 0 : nextGeneration(before, now)
+  const length = Math.max(before?.next.length ?? 0, before?.reusedBefore.length ?? 0)
+  return {
+    from,
+    ...source,
+    next,
+    epochs: next.map(() => NO_EPOCH),
+    lost: next.map(() => 0),
+    reusedBefore: Array.from({ length }, (_, i) =>
+      Math.max(before!.next[i] ?? 0, before!.reusedBefore[i] ?? 0),
+    ),
+    generation,
+    lastGeneration: generation,
+    gates: [],
+    purges: [],
+    replays: [],
+    requests: [],
+  }
+}
+
+/** For a topic with another id: a restored one has the same offsets under other epochs, up to `restoredEnds`. Any other is read from its start. */
+export function inOtherTopic(
+  cursor: Cursor,
+  source: Source,
+  partitions: number,
+  restoredEnds: Offsets,
+  now: number,
+): Cursor {
+  if (source.lineage !== cursor.lineage)
+    return started(cursor, cursor.from, source, new Array<number>(partitions).fill(0), now)
+  let after: Cursor = { ...cursor, ...source, epochs: cursor.next.map(() => NO_EPOCH) }
+  for (const partition of cursor.next.keys()) {
+    const end = partition < partitions ? restoredEnds[partition] : 0
+    if (end !== undefined) after = cut(after, partition, end, NO_EPOCH, now)
+  }
+  const known = <T>(all: readonly T[]): T[] => all.slice(0, partitions)
+  return { ...after, next: known(after.next), epochs: known(after.epochs), lost: known(after.lost) }
+}
+
+/** For a cursor that begins. */
+export function withGates(cursor: Cursor, gates: readonly Offsets[]): Cursor {
+  return tidied({ ...cursor, gates })
+}
+
+/** `ends`: of the partitions that it knows. Null: no order has to be kept. */
+export function grown(cursor: Cursor, partitions: number, ends: Offsets | null): Cursor {
+  assert(partitions > cursor.next.length, 'a topic only gets more partitions')
+  const padded = (all: readonly number[], fill: number): number[] =>
+    Array.from({ length: partitions }, (_, i) => all[i] ?? fill)
+  return tidied({
+    ...cursor,
+    next: padded(cursor.next, 0),
+    epochs: padded(cursor.epochs, NO_EPOCH),
+    lost: padded(cursor.lost, 0),
+    gates: ends === null ? cursor.gates : [...cursor.gates, ends.slice(0, cursor.next.length)],
+  })
+}
+
+/** The records from this offset on are gone, and others may take their place. */
+export function cut(cursor: Cursor, partition: number, offset: number, epoch: number, now: number): Cursor {
+  const { takeOver } = cursor
+  const before = cursor.next[partition]!
+  const limited = (all: Offsets): Offsets =>
+    all.map((one, i) => (i === partition ? Math.min(one, offset) : one))
+  const length = Math.max(partition + 1, cursor.reusedBefore.length)
+  const isBack = offset < before
+  const generation = isBack ? nextGeneration(cursor, now) : cursor.generation
+  return tidied({
+    ...cursor,
+    next: limited(cursor.next),
+    epochs: cursor.epochs.with(partition, epoch),
+    reusedBefore: Array.from({ length }, (_, i) =>
+      Math.max(cursor.reusedBefore[i] ?? 0, i === partition && isBack ? before : 0),
+    ),
+    generation,
+    lastGeneration: Math.max(generation, cursor.lastGeneration),
+    gates: cursor.gates.map(limited),
+    purges: cursor.purges.map(one => ({ ...one, ends: limited(one.ends) })),
+    replays: cursor.replays.map(one => ({ ...one, ends: limited(one.ends), gates: one.gates.map(limited) })),
+    takeOver: takeOver && { ...takeOver, met: limited(takeOver.met), ends: limited(takeOver.ends) },
+  })
+}
+
+/** Returns the offsets that a lane may read now. Null: its replay has ended. */
+export function rangeOf(
+  cursor: Cursor,
+  { partition, replay }: Lane,
+): { readonly next: number; readonly end: number } | null {
+  const own = replay === null ? cursor : cursor.replays.find(({ generation }) => generation === replay)
+  if (own === undefined) return null
+  const ends = own.gates[0] ?? ('ends' in own ? own.ends : null)
+  return {
+    next: own.next[partition] ?? 0,
+    end: ends === null ? Number.POSITIVE_INFINITY : (ends[partition] ?? 0),
+  }
+}
+
+/** Returns the lanes of the cursor, or of its first replay, that may have something to read. */
+export function lanesOf(cursor: Cursor, ofReplay: boolean): Lane[] {
+  const replay = ofReplay ? cursor.replays[0]!.generation : null
+  return cursor.next
+    .map((_, partition) => ({ partition, replay }))
+    .filter(lane => {
+      const { next, end } = rangeOf(cursor, lane)!
+      return next < end
+    })
+}
+
+/** `isLost`: the records that the lane passes were deleted. */
+export type Move = Lane & { readonly next: number; readonly epoch: number; readonly isLost?: boolean }
+
+export function moved(cursor: Cursor, moves: readonly Move[]): Cursor {
+  const next = [...cursor.next]
+  const epochs = [...cursor.epochs]
+  const lost = [...cursor.lost]
+  const replays = cursor.replays.map(one => ({ ...one, next: [...one.next] }))
+  for (const { partition, replay, ...to } of moves) {
+    const own = replay === null ? next : replays.find(({ generation }) => generation === replay)!.next
+    assert(to.next >= own[partition]!, 'only a cut moves a lane back')
+    if (replay === null) epochs[partition] = to.epoch
+    if (replay === null && to.isLost) lost[partition]! += to.next - own[partition]!
+    own[partition] = to.next
+  }
+  return tidied({ ...cursor, next, epochs, lost, replays })
+}
+
+/** Skips the events before `ends`, and those of all replays. With a filter only the matching ones, once they are reached. */
+export function purged(cursor: Cursor, ends: Offsets, filter: DeadFilter | undefined): Cursor {
+  if (filter !== undefined)
+    return tidied({
+      ...cursor,
+      purges: [...cursor.purges, { filter, ends, generation: cursor.lastGeneration }],
+    })
+  const next = cursor.next.map((one, i) => Math.max(one, ends[i] ?? 0))
+  const epochs = cursor.epochs.map((epoch, i) => (next[i] === cursor.next[i] ? epoch : NO_EPOCH))
+  return tidied({ ...cursor, next, epochs, lost: next.map(() => 0), replays: [] })
+}
+
+/** Returns the filters of the purges that have come after an event, and before its job. */
+export function purgesOf(cursor: Cursor, { partition, replay }: Lane, offset: number): DeadFilter[] {
+  return cursor.purges
+    .filter(({ ends, generation }) =>
+      replay === null ? offset < (ends[partition] ?? 0) : replay <= generation,
+    )
+    .map(({ filter }) => filter)
+}
+
+/** A replay ends at the cursor: the later events get their first jobs anyway. */
+export function replayOf(
+  cursor: Cursor,
+  from: Offsets,
+  to: Offsets,
+  now: number,
+  gates: readonly Offsets[] = [],
+): Replay {
+  const ends = cursor.next.map((next, i) => Math.min(next, to[i] ?? next))
+  const next = ends.map((end, i) => Math.min(end, from[i] ?? end))
+  return {
+    generation: nextGeneration(cursor, now),
+    next,
+    ends,
+    gates: gates.map(gate => gate.map((one, i) => Math.min(one, ends[i] ?? 0))),
+  }
+}
+
+export function withReplay(cursor: Cursor, replay: Replay, id: string): Cursor {
+  return tidied({
+    ...cursor,
+    lastGeneration: replay.generation,
+    replays: [...cursor.replays, replay],
+    requests: [
+      ...cursor.requests.slice(1 - REQUESTS_KEPT),
+      { id, events: sumOf(leftOf([replay], replay.next.length)) },
+    ],
+  })
+}
+
+/** Counts by partition the offsets that replays have yet to read. */
+export function leftOf(replays: readonly Replay[], partitions: number): number[] {
+  return Array.from({ length: partitions }, (_, i) =>
+    sumOf(replays.map(({ next, ends }) => Math.max(0, (ends[i] ?? 0) - (next[i] ?? 0)))),
+  )
+}
+
+export function sumOf(all: readonly number[]): number {
+  return all.reduce((sum, one) => sum + one, 0)
+}
+
+/** Returns by partition the first offset that retention must leave. */
+export function neededFrom({ next, replays }: Cursor): number[] {
+  return next.map((own, i) =>
+    replays.reduce(
+      (first, one) => (one.next[i]! < one.ends[i]! ? Math.min(first, one.next[i]!) : first),
+      own,
+    ),
+  )
+}
+
+/** Returns the run id of an event's job. No two reads of an offset give the same. */
+export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: number): string {
+  const generation = replay ?? (offset < (cursor.reusedBefore[partition] ?? 0) ? cursor.generation : null)
+  return `${partition}-${offset}${generation === null ? '' : `@${generation.toString(36)}`}`
+}
+
+/** True if the cursor has yet to reach some of these offsets. */
+export function isBefore({ next }: Pick<Cursor, 'next'>, ends: Offsets = []): boolean {
+  return ends.some((end, i) => (next[i] ?? 0) < end)
+}
+
+/** Drops what the cursor has passed. */
+function tidied(cursor: Cursor): Cursor {
+  const replays = cursor.replays
+    .filter(one => isBefore(one, one.ends))
+    .map(one => ({ ...one, gates: one.gates.filter(gate => isBefore(one, gate)) }))
+  const purges = cursor.purges.filter(
+    ({ ends, generation }) => isBefore(cursor, ends) || replays.some(one => one.generation <= generation),
+  )
+  return { ...cursor, replays, purges, gates: cursor.gates.filter(gate => isBefore(cursor, gate)) }
+}

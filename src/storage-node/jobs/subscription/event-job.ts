@@ -1,0 +1,86 @@
+// What a queue makes of an event, by its `where` and its `keyBy`. No event is dropped because it cannot be understood.
+
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
+import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
+import { STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
+import type { Path } from '../../../shared/schemas/quantities.ts'
+import { isNumber, parsedJson } from '../../../shared/where/comparison.ts'
+import { fieldAt, jsonMatcherOf, type MatchesJson, pathIn, pathsIn } from '../../../shared/where/where.ts'
+import type { Status } from '../rules/status.ts'
+import type { DecodedValue, Event } from './topics.ts'
+
+/** `paths`: those that `matches` compares. */
+export type Selection = {
+  readonly matches: MatchesJson | null
+  readonly paths: readonly Path[]
+  readonly keyBy: Path | null
+}
+
+export const NO_SELECTION: Selection = { matches: null, paths: [], keyBy: null }
+
+/** `fault`: the job is dead from the start, for this reason. */
+export type EventJob = Pick<Event, 'key' | 'value' | 'headers'> &
+  Pick<Status, 'undecoded'> & { readonly fault?: string }
+
+/** Throws if a config cannot be read. Kafka's tools can set them past the checks of a creation. */
+export function selectionOf({ where, keyBy }: SubscriptionRules): Selection {
+  const path = keyBy === '' ? null : pathIn(keyBy)
+  if (keyBy !== '' && path === null)
+    throw new DmqError('INVALID_CONFIG', 'its keyBy is not the path of a field')
+  return {
+    matches: where === '' ? null : jsonMatcherOf(where),
+    paths: where === '' ? [] : pathsIn(where),
+    keyBy: path,
+  }
+}
+
+/** Null: the event does not match. */
+export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: Selection): EventJob | null {
+  const { headers, unreadable } = event
+  const ownKey = keyBy === null ? event.key : null
+  const lost = (fault: string): EventJob => ({
+    key: null,
+    value: null,
+    headers: [],
+    undecoded: 'lost',
+    fault,
+  })
+  const undecoded = (fault?: string): EventJob =>
+    tooLarge(event) === null
+      ? { key: ownKey, value: event.value, headers, undecoded: 'kept', ...(fault !== undefined && { fault }) }
+      : lost(tooLarge(event)!)
+  if (unreadable !== undefined) return lost(`its batch cannot be read: ${unreadable}`)
+  const needsFields = matches !== null || keyBy !== null
+  // Any bytes may look as if they named a schema. Where nothing says that they should be JSON, the worker decides.
+  if (decoded !== null && 'fault' in decoded)
+    return undecoded(
+      decoded.hasSubject || needsFields ? `its value cannot be decoded: ${decoded.fault}` : undefined,
+    )
+
+  const value = decoded === null ? event.value : Buffer.from(decoded.json)
+  const json = needsFields && value !== null ? parsedJson(decoded?.json ?? value.toString()) : null
+  if (matches !== null && json === undefined)
+    return undecoded('its value is not JSON, so where cannot be applied to it')
+  try {
+    if (matches !== null && !matches(json, decoded !== null, decoded?.quantities)) return null
+  } catch (error) {
+    if (error instanceof DmqError) return undecoded(error.message)
+    throw error
+  }
+  const job = { key: keyBy === null ? ownKey : keyIn(fieldAt(json, keyBy)), value, headers }
+  return tooLarge(job) === null ? job : undecoded(tooLarge(job)!)
+}
+
+function tooLarge(job: Pick<Event, 'key' | 'value' | 'headers'>): string | null {
+  const bytes = contentBytes(job)
+  return bytes <= STATUS_LIMITS.jobBytes
+    ? null
+    : `its event has ${bytes} bytes, and a job may have ${STATUS_LIMITS.jobBytes}. Read it with a consumer of the topic`
+}
+
+/** A job whose field is missing or null has no key. */
+function keyIn(field: unknown): Buffer | null {
+  if (field == null) return null
+  return Buffer.from(typeof field === 'string' || isNumber(field) ? String(field) : JSON.stringify(field))
+}

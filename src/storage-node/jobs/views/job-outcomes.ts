@@ -1,0 +1,66 @@
+import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
+import { inParallel } from '../../../shared/base/in-parallel.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { listRepeats } from '../../../shared/protocol/peers/schedule-messages.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
+import type { Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { RepeatList } from '../../../shared/protocol/rest/schedule-schemas.ts'
+import { runIdOfRun } from '../log/run-id.ts'
+import type { Position } from '../rules/attempt.ts'
+import { served } from './faults.ts'
+import type { QueueJobs } from './queue-jobs.ts'
+import { leaderFactsOf } from './queue-view.ts'
+import type { RecordAccess } from './record-access.ts'
+
+type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
+
+const AT_ONCE = 8
+const REPEATS_AT_ONCE = 1_000
+const UNFINISHED: Outcome = { outcome: 'unfinished', reason: null }
+const NOT_KNOWN: Outcome = { outcome: 'unknown', reason: null }
+
+/** Tells how jobs have ended. A position is that of an event, or names the run of a repeating job. */
+export async function outcomesOf(
+  queue: QueueJobs,
+  positions: readonly Position[],
+): Promise<Outcomes['jobs']> {
+  const { name, rules, access } = queue
+  const { cursor, ofStatuses } = (await leaderFactsOf(queue)).summary ?? {}
+  const mayDropDead = rules.dead.count > 0 || ofStatuses?.deadMs !== undefined || isQueueOfBullmq(name, rules)
+  const isRun = ({ partition }: Position): boolean => partition === NO_PARTITION
+  const runs = positions.some(isRun) ? await recentRuns(access, queue.log) : undefined
+
+  async function outcomeAt(position: Position): Promise<Outcome> {
+    const { partition, offset } = position
+    const runId = runs?.get(offset)
+    if (isRun(position) ? runId === undefined : cursor?.next[partition] === undefined) return NOT_KNOWN
+    if (!isRun(position) && offset >= cursor!.next[partition]!) return UNFINISHED
+    const [job] = await (isRun(position) ? queue.find({ runId: runId! }) : queue.findAt(position))
+    if (job === undefined) return mayDropDead ? NOT_KNOWN : { outcome: 'done', reason: null }
+    if (job.phase === 'dead') return { outcome: 'dead', reason: job.reason }
+    return job.phase === 'completed' ? { outcome: 'done', reason: null } : UNFINISHED
+  }
+
+  const outcomes = new Map<Position, Outcome>()
+  await inParallel(
+    positions,
+    AT_ONCE,
+    async position => void outcomes.set(position, await outcomeAt(position)),
+  )
+  return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
+}
+
+/** Resolves with the run ids of the last runs of the repeating jobs, by the offsets of their positions. */
+async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, string>> {
+  const runs = new Map<number, string>()
+  for (let after: number | null = -1; after !== null;) {
+    const page: RepeatList = await served(
+      schedule,
+      peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),
+    )
+    for (const { name, lastRuns = [] } of page.repeats)
+      for (const { offset, dueAt } of lastRuns) runs.set(offset, runIdOfRun(name, dueAt))
+    after = page.next
+  }
+  return runs
+}

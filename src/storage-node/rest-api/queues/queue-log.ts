@@ -1,0 +1,45 @@
+import { timeoutOf } from '../../../shared/io/clock.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
+import type { Unknown } from '../../broker/peer-client.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { logOfQueue, mayGetLog, whyNoLog } from '../../jobs/log/log-of-queue.ts'
+import type { StorageContext } from '../context.ts'
+import { requireServing } from '../endpoints/serving.ts'
+
+/** Returns the topic that has the jobs of a queue, or throws an error that says why there is none. */
+export function requireLog(context: StorageContext, queue: string): Topic {
+  requireServing(context)
+  const log = logOfQueue(context.node.image, queue)
+  if (log === null) throw whyNoLog(context.node.image, queue)
+  return log
+}
+
+const CATCH_UP_MS = 2_000
+
+/**
+ * The same for an answer that cannot be taken back, such as that a lock is lost. A node whose metadata lags may not know the queue yet, so
+ * it asks the controller first. Null: there is no such queue.
+ */
+export async function latestLogOf(
+  { node, broker, clock }: StorageContext,
+  queue: string,
+): Promise<Topic | null | Unknown> {
+  const known = logOfQueue(node.image, queue)
+  if (known !== null) return known
+  const timeoutMs = timeoutOf(clock, CATCH_UP_MS)
+  const { body, version } = await node.controller.change(requestOf(routes.describeController), timeoutMs)
+  if (body?.nodeState !== 'LEADER') return UNKNOWN
+  await broker.waitForMetadata(image => image.version >= version, timeoutMs)
+  const { image } = node
+  return logOfQueue(image, queue) ?? (image.version >= version && !mayGetLog(image, queue) ? null : UNKNOWN)
+}
+
+/** As an operator sees it, who may not read the schedule. */
+export function bareStatus({ data: _, resultError: __, runId: ___, ...job }: JobStatus): JobStatus {
+  const failures = job.failures.map(failure => ({ ...failure, reason: '' }))
+  const postponed = job.postponed && { postponed: { ...job.postponed, reason: '' } }
+  return { ...job, ...postponed, name: null, progress: null, result: null, failures, fields: {} }
+}
