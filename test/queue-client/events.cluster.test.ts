@@ -96,7 +96,7 @@ test('a queue keeps its topic and its start, and refuses direct: false', async (
   await write('keeping', 1)
   assert.deepEqual(await valuesOf(await create('kept', { from: 'latest' })), [1])
   assert.match((await failureOf(create('kept', { topic: 'another' }))).message, /from keeping/)
-  assert.match((await failureOf(create('kept', { direct: false }))).message, /publish/)
+  assert.match((await failureOf(create('kept', { direct: false as never }))).message, /publish/)
 })
 
 test('from takes the end of the topic, a time, or the offsets of a consumer group', async () => {

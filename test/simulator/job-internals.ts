@@ -45,8 +45,8 @@ export function setRowsMax(process: BrokerProcess, jobsMax: number): void {
 
 /** Calls back in a transaction of each queue that the process leads. */
 export async function inEachStore(process: BrokerProcess, work: (store: Store) => unknown): Promise<void> {
-  for (const { trackedIfAny } of schedulesOf(process).all) {
-    const store = trackedIfAny?.store
+  for (const { queue } of schedulesOf(process).all) {
+    const store = queue?.store
     if (store !== undefined)
       await unlessNotReady(
         store.write(() => work(store)),

@@ -43,7 +43,7 @@ export const trackedJobs: Subject = {
   since: JOBS_ARE_TRACKED,
   async write(scene) {
     await using connection = connectTo(scene)
-    const settings = { partitions: 1, track: true, historyMax: 500, historyMs: 300 * 24 * HOUR_MS }
+    const settings = { partitions: 1, track: true, historyMax: 500, historyMs: 300 * 24 * HOUR_MS } as const
     const videos = await connection.createQueue<string>('videos', settings)
     const worker = videos.work(
       async job => {

@@ -4,7 +4,7 @@ import Type, { type Static } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
 import { PHASES } from '../rest/job-phases.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
-import { ListedStatus } from './leader-messages.ts'
+import { ListedStatus } from './listed-status.ts'
 import { toSchedule } from './to-schedule.ts'
 
 const number = Type.Number()

@@ -6,27 +6,16 @@ import { Nullable } from '../rest/fields.ts'
 import { Change, ChangeResult, ChangesBody } from '../rest/job-change-schemas.ts'
 import type { JobSummary } from '../rest/job-read-schemas.ts'
 import { EventsAnswer, ReadAnswer, ReadBody } from '../rest/job-read-schemas.ts'
-import { ShownRecord } from '../rest/letter-schemas.ts'
 import { Presence, PresenceBody } from '../rest/presence-schemas.ts'
 import type { DispatchCounts, StatusCounts } from '../rest/queue-view-schemas.ts'
-import { JobStatus } from '../rest/status-schemas.ts'
 import { Take, Taken } from '../rest/take-schemas.ts'
+import { ListedStatus } from './listed-status.ts'
 import { binaryMessage } from './message.ts'
 import type { CursorFacts } from './subscription-messages.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
 const number = Type.Number()
 const position = { partition: number, offset: number }
-
-/** `cursor`: a page that is asked for with it begins behind this job. `sequence`: its place in its list. `origin`: the event of which it was made. */
-export const ListedStatus = Type.Object({
-  status: JobStatus,
-  record: ShownRecord,
-  cursor: Type.String(),
-  sequence: number,
-  origin: Type.Optional(Type.Object(position)),
-})
-export type ListedStatus = Static<typeof ListedStatus>
 
 const Changed = Type.Object({
   results: Type.Array(ChangeResult),

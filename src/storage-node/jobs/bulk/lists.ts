@@ -1,6 +1,6 @@
 // Lists that go through several states, and show each job once however it moves between those.
 
-import type { ListedStatus } from '../../../shared/protocol/peers/leader-messages.ts'
+import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import { runIdOfJob } from '../rules/names.ts'

@@ -1,7 +1,7 @@
 // Pages of a queue's jobs. The leader reads them, and the node that was asked applies the filter.
 
 import { DmqError } from '../../../shared/base/errors.ts'
-import type { ListedStatus } from '../../../shared/protocol/peers/leader-messages.ts'
+import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'

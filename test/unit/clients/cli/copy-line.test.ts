@@ -8,6 +8,7 @@ const GOOD = {
   to: 'https://new:9091',
   topic: [],
   group: [],
+  shareGroup: [],
   rename: [],
   config: [],
   timeout: 1,

@@ -1,5 +1,5 @@
 import { lowerBound } from '../../../../shared/base/lower-bound.ts'
-import type { ListedStatus } from '../../../../shared/protocol/peers/leader-messages.ts'
+import type { ListedStatus } from '../../../../shared/protocol/peers/listed-status.ts'
 import type { RequestIn, ResponseIn } from '../../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { ShownRecord } from '../../../../shared/protocol/rest/letter-schemas.ts'

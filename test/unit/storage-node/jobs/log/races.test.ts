@@ -37,15 +37,13 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     broker: brokers.broker(1),
     target: { send: none, newProducerId: none },
     renew() {},
-    isCapacityShort: () => false,
     passingRows: () => 0,
     capacity: () => 0,
     oldLetters: none,
     freeCapacity: none,
-    freeableRows: none,
     times: new TimesByQueue(),
     recent: new RecentRecords(2 ** 20),
-    direct: {} as never,
+    dispatch: {} as never,
     flows: null as never,
   })
   using _ = { [Symbol.dispose]: () => led.stop() }

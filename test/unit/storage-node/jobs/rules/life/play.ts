@@ -60,7 +60,6 @@ export class Scenario {
       const isOrdered = kind.includes('ordered')
       this.#rules = {
         isOrdered,
-        runningPerKey: Number(isOrdered),
         deadHoldsKey: isOrdered,
         deliveriesMax: Number(attempts),
         stallsMax: Number(attempts),

@@ -1,0 +1,17 @@
+// A job as its leader lists it to another node.
+
+import Type, { type Static } from 'typebox'
+import { ShownRecord } from '../rest/letter-schemas.ts'
+import { JobStatus } from '../rest/status-schemas.ts'
+
+const number = Type.Number()
+
+/** `cursor`: a page that is asked for with it begins behind this job. `sequence`: its place in its list. `origin`: the event of which it was made. */
+export const ListedStatus = Type.Object({
+  status: JobStatus,
+  record: ShownRecord,
+  cursor: Type.String(),
+  sequence: number,
+  origin: Type.Optional(Type.Object({ partition: number, offset: number })),
+})
+export type ListedStatus = Static<typeof ListedStatus>
