@@ -148,6 +148,13 @@ export const WEEKLY: readonly Part[] = [
     ),
   },
   {
+    name: 'large-queues',
+    about: '200,000 jobs in each queue of 0.8, migrated while leaders are killed',
+    steps: [
+      `DMQ_TEST_JOBS=200000 DMQ_TEST_SEED=$SEED ${npm('test', 'test/releases/large-queues.outside.test.ts')}`,
+    ],
+  },
+  {
     name: 'large-copy',
     about: '10 GB through dmq copy',
     install: '.ci/clients seaweedfs',

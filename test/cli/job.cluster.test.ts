@@ -168,3 +168,17 @@ test('a change of many jobs at a second queue leaves the first queue and the del
   assert.match(await dmq('job list first'), / available .*\nlater +scheduled /s)
   assert.deepEqual([delayed > 0, await countDelayed()], [true, delayed])
 })
+
+test('dmq topic delayed lists and cancels the delayed records of a topic, and no job of its queue', async () => {
+  await dmq('queue create notes')
+  await dmq('job send notes --value 1 --id job --delay 1h')
+  for (const n of [2, 3, 4]) await dmq(`produce notes --value ${n} --delay ${n}h`)
+  const { count, records } = JSON.parse(await dmq('topic delayed notes --json'))
+  assert.deepEqual([count, records.map(({ value }: any) => value)], [3, ['2', '3', '4']])
+  assert.match((await run('topic delayed notes --cancel job')).err, /no delayed record with the id "job"/)
+  await dmq(`topic delayed notes --cancel=${records[0].id}`)
+  assert.match(await dmq('topic delayed notes --cancel-all'), /^2 delayed records would be cancelled/)
+  assert.equal(await dmq('topic delayed notes --cancel-all --yes'), '2 delayed records cancelled\n')
+  assert.equal(await dmq('topic delayed notes'), 'notes has 0 delayed records\n')
+  assert.match(await dmq('job list notes'), /^job +scheduled /m)
+})

@@ -7,6 +7,7 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { listOldRecords } from '../../src/shared/protocol/peers/messages.ts'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import { reservationOf, reservedUntil } from '../../src/storage-node/jobs/log/id-holders.ts'
 import { skipUnread } from '../../src/storage-node/jobs/subscription/operations.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -100,6 +101,45 @@ describe('a queue that takes over from its share group', () => {
     await scene.advance(6 * HOUR_MS)
     const [retried] = await scene.take('plain', 1)
     assert.deepEqual([retried!.value, headersOf(retried!)['dmq-run-id']], ['retrying', 'retrying'])
+  })
+
+  const later = (key: string) => ({
+    key,
+    value: '1',
+    headers: [{ name: 'dmq-delay-ms', value: `${HOUR_MS}` }],
+  })
+
+  test('a cancel reaches a delayed record from the queue with its name, and says so from a further one', async t => {
+    const { scene } = shared
+    const first = await (await groupOf(t, 'reminders')).becomeQueue()
+    await scene.configure('texts', { 'share.auto.offset.reset': 'earliest' })
+    await scene.send('reminders', ['1'])
+    const member = await Member.join(t, scene, 'texts', 'reminders')
+    await member.run(1)
+    await member.leave()
+    const further = await queueWithLeaderIn(scene, 'texts', { topic: 'reminders' })
+    await scene.send('reminders.scheduled', [later('a')])
+    const count = async () => (await scene.write('GET', '/schedules/reminders.scheduled')).count
+
+    const [refused, other] = await further.change([{ unschedule: { id: 'a' } }, { unschedule: { id: 'b' } }])
+    assert.match(refused.error.message, /dmq topic delayed reminders --cancel a$/)
+    assert.deepEqual([other.error, await count()], [undefined, 1])
+    await first.change([{ unschedule: { id: 'a' } }])
+    assert.equal(await count(), 0)
+  })
+
+  test('the reserved id of a delayed unique job moves with it', async t => {
+    const { scene } = shared
+    const group = await groupOf(t, 'moved')
+    const queue = await group.becomeQueue()
+    await scene.send('moved.scheduled', [later('a')])
+    const { store } = queue.leader()
+    const [{ dueAt }] = (await scene.write('GET', '/schedules/moved.scheduled?id=a')).jobs
+    const note = { name: reservationOf('a'), value: 'a', expiresAt: dueAt + 5_000, sortKey: null, addedAt: 0 }
+    await store.write(transaction => transaction.setNote(note.name, note))
+    await using connection = connect({ urls: scene.cluster.storage[0]!.url })
+    await connection.queue('moved').reschedule('a', { at: dueAt - HOUR_MS / 2 })
+    assert.equal(reservedUntil(store.table, 'a'), dueAt - HOUR_MS / 2 + 5_000)
   })
 
   test('a group with members stays one', async t => {
@@ -262,7 +302,7 @@ describe('the raise to metadata.version 22', () => {
       /rests until metadata.version is 22.*dmq features upgrade.*not stored/,
     )
     await assert.rejects(scene.receive('mails'), /dmq features upgrade/)
-    await assert.rejects(cluster.dmq('features', 'upgrade'), /mails.*--yes/s)
+    await assert.rejects(cluster.dmq('features', 'upgrade'), /\nmails +mails .*--yes/s)
     assert.equal((await scene.write('GET', '/features')).features[0].finalized, 21)
     await assert.rejects(
       cluster.dmq('features', 'upgrade', '--yes', '--share-group', 'typo'),

@@ -27,7 +27,7 @@ export type Session = {
   /** The same for one of many values: its JSON takes one line. */
   readonly printLine: Session['print']
   /** Prints something that must be known about the answer, on the standard error output. */
-  readonly note: (code: string, message: string) => void
+  readonly note: (code: string, ...lines: string[]) => void
   /** Addresses at which storage nodes may be, for when no metadata node tells. */
   readonly storageUrls: readonly string[]
   /** Time for which to try. */
@@ -95,10 +95,10 @@ export async function inSession(
   const client = clusterClient(urls, timeout, json === true ? http : escaping(http))
   const print: Session['print'] = (value, forPeople) =>
     json === true ? printJson(JSON.stringify(value, null, 2)) : printText(forPeople())
-  const note: Session['note'] = (code, message) =>
+  const note: Session['note'] = (code, ...lines) =>
     json === true
-      ? printJson(JSON.stringify({ note: { code, message } }), process.stderr)
-      : printText(`dmq: ${printable(message)}`, process.stderr)
+      ? printJson(JSON.stringify({ note: { code, message: lines.join('\n') } }), process.stderr)
+      : printText(`dmq: ${lines.map(printable).join('\n')}`, process.stderr)
 
   try {
     await work({

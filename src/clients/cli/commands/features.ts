@@ -63,7 +63,7 @@ async function upgrade(
   const level = to ?? known?.supported.max ?? 1
   const asked = { features: { [feature]: level }, ...(shareGroup && { shareGroups: shareGroup }) }
   const preview = await client.call(routes.updateFeatures, { body: { ...asked, validateOnly: true } })
-  if (preview.oldQueues !== undefined) note('QUEUES_MIGRATE', oldQueuesText(preview.oldQueues))
+  if (preview.oldQueues !== undefined) note('QUEUES_MIGRATE', ...oldQueuesText(preview.oldQueues).split('\n'))
   if (dryRun === true) {
     const nodes = (known?.finalized ?? 0) < SERVED_FROM ? 'every node that responds' : 'every node'
     return print(preview.features, () => `${nodes} supports ${feature} ${level}: nothing was changed`)

@@ -7,11 +7,12 @@ import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import { withStagedLinks } from '../flows/staging.ts'
+import { delayedRecordError } from '../migration/old-delayed.ts'
 import type { Family } from '../rules/family.ts'
 import { rowsBelow } from '../rules/flow-rows-needed.ts'
 import type { ChangeRequest } from '../store/changes/requests.ts'
 import { applyRequest, mayJoin } from '../store/changes/requests.ts'
-import { ALONE } from '../store/store.ts'
+import { ALONE, type Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import type { TakeRequest } from '../workers/assigner.ts'
 import type { JobLeader } from './job-leader.ts'
@@ -41,7 +42,19 @@ export async function changeJobs(
   const { changed, families } = await store.committed(() => make(leader, request, { call, omitsHeaders }))
   for (const { duplicateOf } of changed.results) leader.duplicates += Number(duplicateOf !== undefined)
   if (families !== undefined) await flows.delivered(families)
-  return changed
+  return changes.some(({ unschedule }) => unschedule) ? withCancelErrors(store, changes, changed) : changed
+}
+
+async function withCancelErrors(
+  store: Store,
+  changes: readonly Change[],
+  changed: Changed,
+): Promise<Changed> {
+  const results = [...changed.results]
+  for (const [i, { unschedule }] of changes.entries())
+    if (unschedule !== undefined && results[i]!.error === undefined)
+      results[i] = (await delayedRecordError(store, unschedule.id)) ?? results[i]!
+  return { results }
 }
 
 async function make(

@@ -11,8 +11,10 @@ import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { cancelAll } from '../../delayed-records/cancel-all.ts'
 import { idHash } from '../log/id-hash.ts'
+import { unlessNotReady } from '../log/not-ready.ts'
 import { repeatKeyOf } from '../log/own-records.ts'
 import { handOverRecords } from '../migration/old-own-records.ts'
+import { moveReservation } from '../store/changes/reservations.ts'
 import { reschedule } from '../store/changes/scheduled-ids.ts'
 import type { LedSchedule } from './led-schedule.ts'
 import { listRepeats } from './list-repeats.ts'
@@ -120,5 +122,7 @@ async function move(
 
   if (!schedule.append([movedTo(record, dueAt)])) return UNKNOWN
   schedule.onJobs()
+  const reserving = led.queue?.store.write(own => moveReservation(own, `${id}`, dueAt - job.due))
+  if (reserving !== undefined) await unlessNotReady(reserving, undefined)
   return (await schedule.committed()) ? 'moved' : UNKNOWN
 }

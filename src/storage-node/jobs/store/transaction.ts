@@ -136,7 +136,7 @@ export class Transaction extends Reader {
 
   get isEmpty(): boolean {
     return (
-      this.#records.length + this.#changes.length + this.#events.length === 0 &&
+      this.#records.length + this.#changes.length + this.#events.length + this.#takenIds.length === 0 &&
       this.counters === this.#before
     )
   }

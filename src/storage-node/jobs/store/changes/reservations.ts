@@ -32,6 +32,12 @@ export function freeId(transaction: Transaction, id: string): void {
   if (transaction.note(name) !== undefined) transaction.setNote(name, null)
 }
 
+/** The time of a delayed record's reservation begins when the record is due, so it moves with that. */
+export function moveReservation(transaction: Transaction, id: string, byMs: number): void {
+  const note = transaction.note(reservationOf(id))
+  if (note?.expiresAt != null) transaction.setNote(note.name, { ...note, expiresAt: note.expiresAt + byMs })
+}
+
 /**
  * Frees the next reservations whose time has begun. `from` is a time of expiry and no rank, since other rows of the list come and go
  * between two requests.
