@@ -182,3 +182,12 @@ test('dmq topic delayed lists and cancels the delayed records of a topic, and no
   assert.equal(await dmq('topic delayed notes'), 'notes has 0 delayed records\n')
   assert.match(await dmq('job list notes'), /^job +scheduled /m)
 })
+
+test('the deletion of a queue does not take the delayed records of a topic that stays', async () => {
+  await dmq('queue create shared')
+  await dmq('queue create reader --topic shared')
+  await dmq('produce shared --value 1 --delay 1h')
+  assert.match((await run('queue delete shared --yes')).err, /would lose its 1 delayed record/)
+  await dmq('topic delayed shared --cancel-all --yes')
+  assert.match(await dmq('queue delete shared --yes'), /topics that stay: shared/)
+})

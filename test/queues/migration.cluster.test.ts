@@ -147,6 +147,19 @@ describe('a queue that takes over from its share group', () => {
     await assert.rejects(shared.scene.create({ name: 'busy' }), /share consumers|members/)
   })
 
+  test('a group whose members are away becomes a queue only by the word of an operator', async t => {
+    const { cluster } = shared.scene
+    const group = await groupOf(t, 'away')
+    await group.send(['1'])
+    await group.member.run(1)
+    await group.member.leave()
+    await using connection = connect({ urls: cluster.storage[0]!.url })
+    await assert.rejects(connection.createQueue('away'), /dmq queue create away --yes/)
+    await assert.rejects(cluster.dmq('queue', 'create', 'away'), /is a share group/)
+    await cluster.dmq('queue', 'create', 'away', '--yes')
+    await connection.createQueue('away')
+  })
+
   test('a filter drops no record that the group had before', async t => {
     const { scene } = shared
     const { member, ...group } = await groupOf(t, 'filtered')
@@ -302,6 +315,12 @@ describe('the raise to metadata.version 22', () => {
       /rests until metadata.version is 22.*dmq features upgrade.*not stored/,
     )
     await assert.rejects(scene.receive('mails'), /dmq features upgrade/)
+    assert.deepEqual((await scene.write('GET', '/queues')).awaitingMigration.sort(), [
+      'consumed',
+      'kept',
+      'mails',
+    ])
+    assert.match(await cluster.dmq('explain', 'queue', 'mails').catch(String), /dmq features upgrade/)
     await assert.rejects(cluster.dmq('features', 'upgrade'), /\nmails +mails .*--yes/s)
     assert.equal((await scene.write('GET', '/features')).features[0].finalized, 21)
     await assert.rejects(

@@ -36,7 +36,7 @@ export class QueueScene {
   }
 
   create(body: CreateQueueBody): Promise<CreatedQueue> {
-    return this.write('POST', '/queues', { lockMs: HOUR_MS, ...body })
+    return this.write('POST', '/queues', { lockMs: HOUR_MS, takesOver: true, ...body })
   }
 
   async send(topic: string, records: readonly (string | object)[]): Promise<void> {

@@ -88,7 +88,7 @@ export function whyNoQueue(image: Image, name: string): DmqError | null {
   if (ownConfigOf(image.cluster, { kind: 'group', name }) === undefined) return unknownQueue(name)
   return new DmqError(
     'UNKNOWN_GROUP',
-    `${JSON.stringify(name)} is a group of Kafka, and no queue: ${commandLine('group describe', [name])} shows it. To make a queue of a share group, stop its consumers, and run: ${commandLine('queue create', [name])}`,
+    `${JSON.stringify(name)} is a group of Kafka, and no queue: ${commandLine('group describe', [name])} shows it. To make a queue of a share group, stop its consumers, and run: ${commandLine('queue create', [name])} --yes`,
   )
 }
 

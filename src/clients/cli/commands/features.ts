@@ -94,10 +94,10 @@ function oldQueuesText(all: readonly OldQueue[]): string {
   const rows = changed.map(({ name, topic, readers }) => [name, topic, readers.join(', ') || null])
   return [
     changed.length > 0 &&
-      `From this level on, what is sent to these queues no longer enters their topics. Programs whose jobs other consumers read must use publish. To keep one for Kafka's share consumers, give --share-group NAME.\n\n${table(['QUEUE', 'TOPIC', 'OTHER GROUPS ON IT'], rows)}`,
+      `From this level on, what is sent to these queues no longer enters their topics. Programs whose jobs other consumers read must use publish. A send with the id of a job that is due or runs becomes a duplicate. To keep one for Kafka's share consumers, give --share-group NAME.\n\n${table(['QUEUE', 'TOPIC', 'OTHER GROUPS ON IT'], rows)}`,
     ...kept.map(
       ({ name, staysShareGroup }) =>
-        `${printable(name)} stays a share group: ${staysShareGroup}. To make it a queue later: ${commandLine('queue create', [name])}`,
+        `${printable(name)} stays a share group: ${staysShareGroup}. To make it a queue later: ${commandLine('queue create', [name])} --yes`,
     ),
     grants.length > 0 &&
       `No permission is added. Those of these users who send or manage jobs need:\n\n${grants.map(one => `  ${one}`).join('\n')}`,

@@ -82,7 +82,10 @@ function create(group: Command): void {
   command
     .option('-c, --config <key=value>', 'a config of the queue; may be repeated', configEntry, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configEntry, {})
-    .option('--yes', 'also if --topic-config deletes records that the topic has')
+    .option(
+      '--yes',
+      'also if --topic-config deletes records that the topic has, or a share group has this name',
+    )
     .action(
       onQueue<CreateFlags>(async (session, name, flags) => {
         const { client, print, note } = session
@@ -94,7 +97,7 @@ function create(group: Command): void {
             topic: topic ?? name,
             config: configTexts(topicConfig ?? {}),
           }).catch(unlessUnknownTopic)
-        const created = await client.call(routes.createQueue, { body })
+        const created = await client.call(routes.createQueue, { body: { ...body, takesOver: flags.yes } })
         if (created.isNew && created.topic === name && !created.createdTopics.includes(created.topic))
           note(
             'READERS_MISS_JOBS',
@@ -141,6 +144,11 @@ function look(group: Command): void {
       inSession(command, async ({ client, print, note }) => {
         const answer = await client.call(routes.listQueues)
         noteSilent(note, answer, 'queues')
+        if (answer.awaitingMigration !== undefined)
+          note(
+            'QUEUES_MIGRATE',
+            `these queues keep their jobs, and are listed once dmq features upgrade has migrated them: ${answer.awaitingMigration.join(', ')}`,
+          )
         print(answer.queues, () => queuesText(answer.queues))
         if (answer.queues.length > 0) explainStates(command)
       }),

@@ -1,5 +1,6 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { awaitsMigration, whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { GroupView, SharePartition } from '../../../shared/protocol/rest/group-schemas.ts'
 import { advice, dmq } from './advice.ts'
@@ -19,6 +20,8 @@ export function explainShareGroup(
   const { groupId, members, losses = [], offsets, lag } = group
   const { partitions } = group.share!
   const { isPaused } = shareRulesOf(image.cluster, groupId)
+  if (members.length === 0 && awaitsMigration(image, groupId))
+    return [finding('NOBODY_READS', whyNoQueue(image, groupId)!.message)]
   const findings = [
     ...retentionFindings(groupId, losses, offsets),
     ...partitions

@@ -1,7 +1,9 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
 import { DmqError, ERRORS } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { awaitsMigration } from '../../../shared/metadata/old-queues.ts'
 import { FROM, OF_BULLMQ, retryMsOf, shareRulesOf, WHERE } from '../../../shared/metadata/share-config.ts'
 import { hasSubscription, isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
@@ -58,6 +60,12 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
         'GROUP_NOT_EMPTY',
         `${name} is a share group with members, and a queue has no share consumers. Stop them first, or choose another name`,
         { members },
+      )
+    // Applications create their queues at each start, at which the consumers may be down only for a moment.
+    if (plan.takesOver && body.takesOver !== true && !awaitsMigration(metadata.image, name))
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `${name} is a share group. Choose another name, or make a queue of it, which its share consumers can never read again: ${commandLine('queue create', [name])} --yes`,
       )
     if (typeof from === 'object' && FROM in plan.groupConfig && !plan.takesOver)
       await requireOffsets(context, caller, from.group, plan.topic)

@@ -1,3 +1,5 @@
+import { commandLine } from '../../../shared/base/command-line.ts'
+import { counted } from '../../../shared/base/counted.ts'
 import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
@@ -5,7 +7,7 @@ import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { FlowsTouched } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -35,6 +37,7 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
     ...deletedTopics.map(topic => onTopicOrCluster(access, 'DELETE', topic)),
     ...waiting.map(topic => onTopic('ALTER_CONFIGS', topic)),
   ])
+  requireNoDelayedRecords(queue, deletedTopics)
   const answer = {
     deletedTopics,
     keptTopics: keptTopics.filter(one => access.sees(onTopic('DESCRIBE', one))),
@@ -66,6 +69,17 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   await proposer.submit(write, () => ({ type: 'NoteDeletionCommand', queue: name }))
   return answer
 })
+
+/** The log of a queue with the name of its topic also has the delayed records of that topic, which are meant for all its readers. */
+function requireNoDelayedRecords({ name, topics, schedule }: QueueView, deleted: readonly string[]): void {
+  const count = schedule?.delayedRecords ?? 0
+  if (count === 0 || !topics.includes(name) || deleted.includes(name) || !deleted.includes(schedule!.topic))
+    return
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `the topic ${name} stays, and would lose its ${counted(count, 'delayed record')} with the queue. Nothing was deleted. Give --keep-topics, or cancel them first: ${commandLine('topic delayed', [name])} --cancel-all`,
+  )
+}
 
 /** Undefined: none is known. A queue whose schedule has no leader can still be deleted. */
 async function flowsThrough(context: Context, groupId: string): Promise<FlowsTouched | undefined> {

@@ -1,6 +1,6 @@
 import { requireSupport, SERVED_FROM } from '../../../shared/metadata/features.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
-import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
+import { groupsAwaitingMigration, whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import type { ShareGroupFacts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { type RestRequest, requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -23,7 +23,14 @@ export const handleListQueues = metadataEndpoint(routes.listQueues, async (conte
     .flatMap(({ queues }) => queues)
     .filter(({ name }) => access.sees(onGroup('DESCRIBE', name)))
     .map(row => visibleQueueRow(access, row))
-  return { queues: queues.sort((a, b) => (a.name < b.name ? -1 : 1)), silent }
+  const awaitingMigration = groupsAwaitingMigration(context.metadata.image).filter(name =>
+    access.sees(onGroup('DESCRIBE', name)),
+  )
+  return {
+    queues: queues.sort((a, b) => (a.name < b.name ? -1 : 1)),
+    silent,
+    ...(awaitingMigration.length > 0 && { awaitingMigration }),
+  }
 })
 
 /** `caller`: only what it may see is returned. Throws UNKNOWN_GROUP. */

@@ -25,6 +25,9 @@ export const CreateQueueBody = Type.Object(
       }),
     ),
     from: Type.Optional(From),
+    takesOver: flag(
+      'true: a share group with this name becomes the queue, for good. Left out: that is refused',
+    ),
     ...settingFields('about'),
     track: flag('it has no effect: every job has a status'),
     direct: Type.Optional(

@@ -330,4 +330,9 @@ export type QueueView = Static<typeof QueueView>
 export const QueueList = Type.Object({
   queues: Type.Array(QueueRow, { description: 'the queues that the caller may describe' }),
   silent: Type.Optional(Type.Array(Type.Integer(), { description: 'brokers whose queues are missing' })),
+  awaitingMigration: Type.Optional(
+    Type.Array(Type.String(), {
+      description: 'queues of an older release that are missing until they are migrated',
+    }),
+  ),
 })
