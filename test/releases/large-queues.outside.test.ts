@@ -167,8 +167,12 @@ test('each job of a large queue keeps its attempts, its due time and its order, 
     await until(
       `${name} has all its dead jobs, and those in a backoff`,
       async () => {
-        const { dead, retrying } = await connection.queue(name).counts()
-        return dead === COUNTS.dead && retrying >= COUNTS.retrying
+        const counts = await connection
+          .queue(name)
+          .counts()
+          // The asked node may not have heard of the new level yet.
+          .catch(error => assert.match(error.message, /rests until/))
+        return counts?.dead === COUNTS.dead && counts.retrying >= COUNTS.retrying
       },
       PATIENCE_MS,
     )
