@@ -328,6 +328,7 @@ describe('the raise to metadata.version 22', () => {
       /expected one of: /,
     )
 
+    await cluster.dmq('config', 'set', 'errors.deadletterqueue.topic.name.prefix=dead.')
     await cluster.dmq('features', 'upgrade', '--yes', '--share-group', 'kept')
     await mails.send('sent')
     assert.deepEqual(valuesOf(await scene.take('mails', 3)).sort(), ['"first"', '"second"', '"sent"'])

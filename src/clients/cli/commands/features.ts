@@ -2,9 +2,9 @@ import { setTimeout } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { commandLine } from '../../../shared/base/command-line.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { SERVED_FROM } from '../../../shared/metadata/features.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { FeaturesSchema, OldQueue } from '../../../shared/protocol/rest/feature-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -75,9 +75,9 @@ async function upgrade(
   for (let movedAt = Date.now(); answer.migrating !== undefined;) {
     const { length } = answer.migrating
     if (Date.now() - movedAt > MIGRATION.patienceMs)
-      throw new DmqError(
+      throw new RequestFailed(
         'COMMIT_TIMEOUT',
-        `the level is raised, but these are no queues yet: ${answer.migrating.map(printable).join(', ')}. The controller goes on by itself when their topics are promoted and have leaders`,
+        `the level is raised, but these are no queues yet: ${answer.migrating.map(printable).join(', ')}. The controller goes on by itself when their topics are promoted and have leaders. If they do, this says what is in the way: ${commandLine('queue create', [answer.migrating[0]!])}`,
       )
     await setTimeout(MIGRATION.lookMs)
     answer = await client.call(routes.describeFeatures, { query: { minVersion: answer.version } })
@@ -94,7 +94,7 @@ function oldQueuesText(all: readonly OldQueue[]): string {
   const rows = changed.map(({ name, topic, readers }) => [name, topic, readers.join(', ') || null])
   return [
     changed.length > 0 &&
-      `From this level on, what is sent to these queues no longer enters their topics. Programs whose jobs other consumers read must use publish. A send with the id of a job that is due or runs becomes a duplicate. To keep one for Kafka's share consumers, give --share-group NAME.\n\n${table(['QUEUE', 'TOPIC', 'OTHER GROUPS ON IT'], rows)}`,
+      `From this level on, what is sent to these queues no longer enters their topics. Programs whose jobs other consumers read must use publish, and the other groups also miss the tracked jobs that are still delayed or wait with a priority. A send with the id of a job that is due or runs becomes a duplicate. To keep one for Kafka's share consumers, give --share-group NAME.\n\n${table(['QUEUE', 'TOPIC', 'OTHER GROUPS ON IT'], rows)}`,
     ...kept.map(
       ({ name, staysShareGroup }) =>
         `${printable(name)} stays a share group: ${staysShareGroup}. To make it a queue later: ${commandLine('queue create', [name])} --yes`,

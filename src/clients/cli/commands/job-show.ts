@@ -85,7 +85,9 @@ export async function findJobs(
 ): Promise<FoundJobs> {
   const found = await client.call(routes.findJob, { params: { groupId }, query })
   if (found.jobs.length > 0) return found
-  const taken = found.isIdTaken ? '. A unique job has taken that id, and is no longer kept' : ''
+  const taken = found.isIdTaken
+    ? '. That id is taken: by a unique job that is no longer kept, or by a delayed record, which dmq topic delayed lists'
+    : ''
   throw new RequestFailed(
     'UNKNOWN_JOB',
     `the queue ${typedName(command)} has no job ${JSON.stringify(typedJob(command))}${taken}`,

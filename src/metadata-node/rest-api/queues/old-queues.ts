@@ -140,12 +140,19 @@ export async function previewOldQueues(
 /** Returns the commands that let users do in the log of a queue what they could do where its jobs have been. `topic` null: it is not known. */
 function missingGrantsOf({ security: { table } }: Context, queue: string, topic: string | null): string[] {
   const log = scheduleNameOf(queue)
-  return [...table.users.keys()].flatMap(user => {
-    const principal = `${USER}${user}`
+  // Those who log in with a certificate or a token are known only by their ACLs.
+  const principals = new Set([
+    ...table.users.keys().map(user => `${USER}${user}`),
+    ...table.acls.all().map(acl => acl.principal),
+  ])
+  return [...principals].flatMap(principal => {
+    const user = principal.startsWith(USER) ? principal.slice(USER.length) : principal
     const may = (need: Need): boolean => authorize(table, { principal, address: '' }, need).isAllowed
-    if (topic !== queue && !may(onGroup('DESCRIBE', queue))) return []
+    // A sender has needed nothing on the group.
+    const isOfQueue = topic === queue || may(onGroup('DESCRIBE', queue))
+    if (topic === null && !isOfQueue) return []
     const had = {
-      READ: topic === null || may(onTopic('READ', scheduleNameOf(topic))),
+      READ: topic === null || (isOfQueue && may(onTopic('READ', scheduleNameOf(topic)))),
       WRITE: topic === null || [topic, scheduleNameOf(topic)].some(one => may(onTopic('WRITE', one))),
     }
     const lacking = (['READ', 'WRITE'] as const).filter(

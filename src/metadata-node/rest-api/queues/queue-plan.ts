@@ -120,7 +120,9 @@ export function planQueue(
       `${ownLog.name} is left from a queue with another topic than ${topic}. Delete it, or choose another name`,
     )
   const letterTopic = after[LETTER_TOPIC] || null
-  if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
+  // The prefix may have changed since an older release has created the queue.
+  const isStored = letterTopic === before[LETTER_TOPIC]
+  if (letterTopic === topic || (!isStored && letterTopic?.startsWith(prefix) === false))
     throw new DmqError(
       'INVALID_CONFIG',
       `${LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,

@@ -1,5 +1,6 @@
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
+import { lineageOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
@@ -84,7 +85,12 @@ async function wholeLetter(access: RecordAccess, dead: DeadLetter): Promise<Dead
   const { letter } = dead
   if (letter.omitted === null || isOfFlow(dead)) return dead
   const { topic, partition } = letter
-  if (partition === NO_PARTITION || access.broker.clusterView.image.topic(topic)?.id !== letter.topicId)
+  const source = access.broker.clusterView.image.topic(topic)
+  if (
+    partition === NO_PARTITION ||
+    source === undefined ||
+    ![source.id, lineageOf(source)].includes(letter.topicId ?? '')
+  )
     return null
   const record = await recordAt(access, topic, letter)
   // A later one has taken its offset after a cut.
