@@ -39,20 +39,26 @@ const COUNTS = {
 const valuesOf = (word: keyof typeof COUNTS) => Array.from({ length: COUNTS[word] }, (_, i) => `${word} ${i}`)
 const numberIn = (value: string) => Number(value.split(' ')[1])
 
-/** Resolves with the due times of the jobs that wait for one, by their values. */
-async function fill(cluster: Cluster, queue: present.Queue<string>): Promise<Map<string, number>> {
-  async function post(route: string, body: object): Promise<any> {
-    const answer = await until(`${route} is answered`, async () => {
-      const answer = await ask(
-        'POST',
-        `${cluster.storage[0]!.url}/api/v1/storage/queues/${queue.name}/${route}`,
-        body,
-      )
-      return answer.status !== 503 && answer
-    })
-    assert.equal(answer.status, 200, JSON.stringify(answer.body))
-    return answer.body
-  }
+async function postTo(cluster: Cluster, queue: string, route: string, body: object): Promise<any> {
+  const answer = await until(`${route} is answered`, async () => {
+    const answer = await ask(
+      'POST',
+      `${cluster.storage[0]!.url}/api/v1/storage/queues/${queue}/${route}`,
+      body,
+    )
+    return answer.status !== 503 && answer
+  })
+  assert.equal(answer.status, 200, JSON.stringify(answer.body))
+  return answer.body
+}
+
+/** Resolves with the due times of the jobs that wait for one, by their values. `running` gets the receipts of those that a worker keeps. */
+async function fill(
+  cluster: Cluster,
+  queue: present.Queue<string>,
+  running: string[],
+): Promise<Map<string, number>> {
+  const post = (route: string, body: object) => postTo(cluster, queue.name, route, body)
   async function take(
     count: number,
     lockMs: number,
@@ -102,7 +108,10 @@ async function fill(cluster: Cluster, queue: present.Queue<string>): Promise<Map
   const dueAt = new Map(valuesOf('delayed').map((value, n) => [value, at + n]))
   for await (const job of queue.jobs({ state: 'retrying' })) dueAt.set(job.value!, job.dueAt!)
   assert.equal(dueAt.size, COUNTS.delayed + COUNTS.retrying + KEYS / 5)
-  await take(KEYS / 5, HOUR_MS, () => ({}))
+  await take(KEYS / 5, HOUR_MS, receipts => {
+    running.push(...receipts)
+    return {}
+  })
   return dueAt
 }
 
@@ -142,6 +151,7 @@ test('each job of a large queue keeps its attempts, its due time and its order, 
   )
   const urls = cluster.storage.map(({ url }) => url)
   const older = released.connect({ urls, timeoutMs: 150_000 })
+  const running: string[] = []
   const dueTimes = new Map<string, Map<string, number>>()
   for (const [name, kind] of Object.entries(KINDS)) {
     const queue = await older.createQueue<string>(name, {
@@ -150,7 +160,10 @@ test('each job of a large queue keeps its attempts, its due time and its order, 
       order: 'key',
       attempts: 50,
     })
-    dueTimes.set(name, await fill(cluster, name === 'adopted' ? older.queue(name) : queue))
+    dueTimes.set(
+      name,
+      await fill(cluster, name === 'adopted' ? older.queue(name) : queue, name === 'direct' ? running : []),
+    )
   }
   await older.close()
   for (const node of cluster.all) await node.end('SIGKILL')
@@ -195,6 +208,12 @@ test('each job of a large queue keeps its attempts, its due time and its order, 
     const last = (await cluster.read(`/schedules/${name}.scheduled?id=delayed-${COUNTS.delayed - 1}`)).body
       .jobs[0]
     assert.equal(last.dueAt, dueAt.get(JSON.parse(last.value)))
+
+    // The locks of a direct queue outlast the upgrade. The others make their jobs wait until they would have ended.
+    if (name === 'direct') {
+      const release = running.map(receipt => ({ receipt, counts: false }))
+      assert.deepEqual((await postTo(cluster, name, 'acknowledge', { release })).lost, [])
+    }
 
     // Most records of a topic become jobs only while workers make room, so the kills go on.
     const runs = new Map<string, { runId: string; attempt: number }>()
@@ -242,7 +261,7 @@ test('each job of a large queue keeps its attempts, its due time and its order, 
     await worker.stop()
     assert.deepEqual(faults, [])
     assert.deepEqual([...runs.keys()].sort(), expected.sort())
-    assert.equal(waited.size, COUNTS.retrying + 2 * (KEYS / 5))
+    assert.equal(waited.size, COUNTS.retrying + (name === 'direct' ? 1 : 2) * (KEYS / 5))
     for (const [value, { attempt }] of runs) assert.equal(attempt, dueAt.has(value) ? 2 : 1, value)
   }
 })
