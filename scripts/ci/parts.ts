@@ -140,10 +140,11 @@ export const WEEKLY: readonly Part[] = [
   },
   {
     name: 'soaks',
-    about: 'records, tiers and transactions under loss of power, a year of use, and a very large cluster',
+    about:
+      'records, tiers and transactions under loss of power, a year of use, a very large cluster, and a very large flow',
     install: '.ci/clients python seaweedfs',
     // Each takes both cores.
-    steps: ['records', 'tiers', 'transactions', 'year', 'stalls'].map(name =>
+    steps: ['records', 'tiers', 'transactions', 'year', 'stalls', 'large-flow'].map(name =>
       npm('test', `test/soak/long/${name}.ts`),
     ),
   },

@@ -322,3 +322,60 @@ test('a user who may not send to the queue of a parent is told of that permissio
   assert.match((await failureOf(adding)).message, /dmq acl add above --send upper/)
   await parent.remove()
 })
+
+const parentOption = (job: any) => ({ id: job.id, queue: job.queueQualifiedName })
+const byHand = (queue: any, options = {}) => app.worker(queue.name, null, options)
+
+for (const [size, data] of [
+  ['small', ''],
+  ['large', 'x'.repeat(250_000)],
+])
+  test(`a parent gets a new ${size} child with the id of one that is gone, and no second one beside one that is there`, async () => {
+    const [upper, lower] = [newQueue(), newQueue()]
+    await upper.add('parent', {})
+    const parent = await byHand(upper).getNextJob('token')
+    const worker = byHand(lower)
+    const add = (page: number, removeOnComplete: boolean) =>
+      lower.add('page', { page, data }, { jobId: 'page', removeOnComplete, parent: parentOption(parent) })
+    const values = []
+    for (const page of [1, 2, 3]) {
+      await add(page, page < 3)
+      await add(-1, true)
+      const child = await worker.getNextJob('token')
+      await child.moveToCompleted(child.data.page, 'token', false)
+      await until('its parent has heard', async () => (await parent.getDependenciesCount()).unprocessed === 0)
+      values.push(...Object.values(await parent.getChildrenValues()))
+    }
+    await add(4, true)
+    assert.deepEqual([values, await lower.getWaitingCount()], [[1, 2, 3], 0])
+    assert.equal(await parent.moveToWaitingChildren('token'), false)
+  })
+
+test('a job that is cancelled takes no more children, nor does the next job with the id of one that is removed', async () => {
+  const lower = newQueue()
+  const upper = app.queue('cancelled')
+  const worker = byHand(upper)
+  const own = scene.connect({ user: 'root', password }).queue('cancelled')
+  for (const call of ['cancelFlow', 'remove'] as const) {
+    await upper.add('parent', {}, { jobId: call })
+    const parent = await worker.getNextJob('token')
+    const add = () => lower.add('child', {}, { parent: parentOption(parent) })
+    await add()
+    await own[call](call)
+    await upper.add('parent', {}, { jobId: call, delay: 3_600_000, timestamp: parent.timestamp + 1 })
+    await assert.rejects(add(), /Missing key for parent job/)
+    assert.equal(await lower.getWaitingCount(), 0)
+    await own.remove(call)
+  }
+})
+
+test('a parent that only has to fail does not count for the limiter', async () => {
+  const [upper, lower] = [newQueue(), newQueue()]
+  await app.flows().add(node(upper, 'parent', {}, [node(lower, 'child', { failParentOnFailure: true })]))
+  app.worker(lower.name, failing)
+  await untilState(upper, 'parent', 'waiting')
+  await upper.add('real', {}, { jobId: 'real' })
+  app.worker(upper.name, async () => {}, { limiter: { max: 1, duration: 3_600_000 } })
+  await untilState(upper, 'real', 'completed')
+  assert.equal(await upper.getJobState('parent'), 'failed')
+})

@@ -222,3 +222,58 @@ test('add: refuses the option repeat with the call that replaces it, but not the
   await queue.add(run.name, run.data, { ...run.opts, jobId: 'once-more' })
   assert.equal(await queue.count(), 2)
 })
+
+test('the next job of a scheduler cannot be removed by a command, and one that lacks it is a finding', async () => {
+  const { name } = await newQueue()
+  const [job] = await app.queue(name).getDelayed()
+  const findings = async () =>
+    JSON.stringify(
+      (
+        await ask('GET', `${scene.cluster.restUrl}/api/v1/metadata/explain/group/${name}`, undefined, {
+          authorization: `Basic ${btoa('root:secret')}`,
+        })
+      ).body,
+    )
+  await assert.rejects(
+    scene.connect(root).queue(name).remove(job.id),
+    new RegExp(`dmq cron delete ${name} yearly`),
+  )
+  assert.match(await findings(), /HEALTHY/)
+  await call('POST', `/queues/${name}/tracked/change`, { changes: [{ remove: { id: job.id } }] })
+  assert.match(await findings(), /SCHEDULER_STOPPED.*yearly/)
+})
+
+test('workers of both libraries keep a scheduler going up to its limit, and its last runs are listed', async () => {
+  const queue = app.queue('mixed')
+  const pattern = '0 0 3 1 * *'
+  await queue.upsertJobScheduler('report', { pattern, tz: 'Asia/Tokyo', limit: 4 }, { data: { to: 'ada' } })
+  const own = scene.connect(root).queue('mixed')
+  const times: number[] = []
+  for (const library of ['dmq-queue', 'bullmq', 'dmq-queue', 'dmq-queue']) {
+    const [job] = await queue.getDelayed()
+    assert.deepEqual([job.data, job.opts.repeat.count], [{ to: 'ada' }, times.length + 1])
+    times.push(Number(job.id.split(':').at(-1)))
+    // A job that is promoted has the time of its pattern behind it.
+    const worker = library === 'bullmq' ? app.worker('mixed', async () => {}) : own.work(() => {})
+    await call('POST', '/queues/mixed/tracked/change', { changes: [{ move: { id: job.id } }] })
+    await until('it has run', () => job.isCompleted())
+    await (worker.close?.() ?? worker.stop())
+  }
+  const first = new Date(times[0]! + 6 * HOUR_MS)
+  assert.deepEqual(
+    times,
+    times.map((_, i) => Date.UTC(first.getUTCFullYear(), first.getUTCMonth() + i, 1, -6)),
+  )
+  assert.equal(await queue.getDelayedCount(), 0)
+  const [{ lastRuns }] = (await call('GET', '/schedules/mixed.scheduled/repeats')).body.repeats
+  assert.deepEqual(
+    lastRuns.map(({ dueAt }: any) => dueAt),
+    times.slice(0, -1).reverse(),
+  )
+  const positions = lastRuns.map(({ partition, offset }: any) => `${partition}:${offset}`).join()
+  const { jobs } = (await call('GET', `/queues/mixed/outcomes?jobs=${positions}`)).body
+  assert.deepEqual(
+    jobs.map(({ outcome }: any) => outcome),
+    ['done', 'done', 'done'],
+  )
+})

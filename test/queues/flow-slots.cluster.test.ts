@@ -94,7 +94,7 @@ describe('flows between two nodes', () => {
       ['a', 'KEY_IS_FULL'],
     )
     await until('the children are there', async () => lower.leader().store.rowOf('status', 'a2'))
-    assert.equal(await jobs.leaders.ask('flushFlows', schedule, {}), true)
+    assert.deepEqual(await jobs.leaders.ask('awaitFlows', schedule, {}), {})
     assert.equal(read.mock.callCount(), slots)
   })
 })

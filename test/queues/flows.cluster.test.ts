@@ -168,7 +168,10 @@ describe('the messages of a flow', () => {
     await until('the report is on its way', async () => sent === 1)
     await upper.change([{ move: { id: 'p' } }])
     await lower.until({ c: 'waiting' })
-    await upper.leader().flows.delivered()
+    await until(
+      'the retry is confirmed',
+      async () => !(await callAt(upper.leader(), 'awaitFlows', {})).pending,
+    )
     late.resolve()
     await rejecting
     await until('it has had its response', async () => sent > 1)
@@ -291,7 +294,7 @@ describe('the messages of a flow', () => {
     assert.equal((await add(...many(60)))[0].error?.code, 'SCHEDULE_FULL')
     shared.scene.leaveRoom(t, `${above}.scheduled`, 70)
     // A child may pass the limit of its node.
-    assert.deepEqual(await add(child('middle'), ...many(60, { under: 0 })), [{ id: 'p' }])
+    assert.equal((await add(child('middle'), ...many(60, { under: 0 })))[0].id, 'p')
     await until(
       'the last is there, or the flow has failed',
       async () => (await lower.states('c59'))[0] === 'waiting' || (await upper.states('p'))[0] === 'failed',

@@ -5,6 +5,9 @@ import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import { KeyedSemaphore } from '../../shared/base/semaphore.ts'
 import {
   type JobScheduler,
+  movedOn,
+  nextByInterval,
+  nextInInterval,
   releaseOf,
   removalOf,
   SCHEDULER_ID_LENGTH_MAX,
@@ -25,16 +28,6 @@ const SLOTS_TRIED = 32
 export function schedulerNote(id: string, scheduler: JobScheduler): Change {
   const value = within('job scheduler', JSON.stringify(scheduler), STATUS_LIMITS.noteLength)
   return { note: { name: schedulerNoteName(id), value, sortKey: scheduler.next } }
-}
-
-type Timing = { readonly every: number; readonly offset: number; readonly startDate: number }
-
-/** Returns the next time of a scheduler with an interval. One that is late leaves out what it has missed. */
-function nextOf({ every, offset, startDate }: Timing, last: number | undefined, now: number): number {
-  const inPeriod = Math.floor(now / every) * every + offset
-  const aligned = inPeriod > now ? inPeriod : inPeriod + every
-  if (last !== undefined) return Math.floor(last + every < now ? aligned : last + every)
-  return Math.floor(startDate > 0 ? Math.max(startDate, now) : offset > 0 ? aligned : now)
 }
 
 function runOf(id: string, { next, fields }: JobScheduler, given: JobsOptions, now: number): Change {
@@ -90,7 +83,7 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
             ? ofPattern
             : isReplaced && sameRhythm !== undefined
               ? sameRhythm
-              : nextOf(timing, sameRhythm, now)
+              : nextInInterval(timing, sameRhythm, now)
         const next = await freeTime(id, wanted, every, isReplaced ? last.id : undefined)
         if (next === null) {
           // The job in the way may be that of another process, which has declared the scheduler since it was read.
@@ -119,6 +112,8 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
         const scheduler = {
           next,
           fields: Object.fromEntries(fields.map(([key, value]) => [key, `${value}`])),
+          zone: every === 0 && !tz ? new Intl.DateTimeFormat().resolvedOptions().timeZone : undefined,
+          last: before?.last,
         }
         const ifJobs = before === null ? [] : [asRead(schedulerJobId(id, before.next), last)]
         const changes = [
@@ -136,11 +131,7 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
         const now = Date.now()
         const { scheduler: before, ifNotes } = await find(id)
         if (before === null || producerId !== schedulerJobId(id, before.next)) return null
-        const { every, offset = 0, startDate = 0, ic = 0 } = before.fields
-        const next =
-          every === undefined
-            ? ofPattern
-            : nextOf({ every: +every, offset: +offset, startDate: +startDate }, before.next, now)
+        const next = nextByInterval(before, now) ?? ofPattern
         if (next - now > DELAY_MS_MAX) {
           // An error would keep the present job from running.
           report(
@@ -148,7 +139,7 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
           )
           return null
         }
-        const scheduler = { next, fields: { ...before.fields, ic: `${+ic + 1}` } }
+        const scheduler = movedOn(before, next)
         const [last, known] = await Promise.all([
           link.status(producerId),
           link.status(schedulerJobId(id, next)),

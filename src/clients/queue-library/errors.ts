@@ -4,6 +4,7 @@ type Facts = {
   readonly mayBeStored?: boolean
   readonly outcomes?: readonly (string | QueueError)[]
   readonly cause?: unknown
+  readonly runId?: string | undefined
 }
 
 /** Whatever the library throws or reports. `code` is one of the REST API, or one of the library's own. */
@@ -14,12 +15,15 @@ export class QueueError extends Error {
   readonly mayBeStored: boolean
   /** From `sendMany` and BullMQ's `addBulk`: for each job its id if it is stored, or its own error. */
   readonly outcomes: readonly (string | QueueError)[] | undefined
+  /** With `FLOW_INCOMPLETE` from a send: that of the flow's root, which is stored. */
+  declare readonly runId?: string
 
-  constructor(code: string, message: string, { mayBeStored = false, outcomes, cause }: Facts = {}) {
+  constructor(code: string, message: string, { mayBeStored = false, outcomes, cause, runId }: Facts = {}) {
     super(message, cause === undefined ? {} : { cause })
     this.code = code
     this.mayBeStored = mayBeStored
     this.outcomes = outcomes
+    if (runId !== undefined) this.runId = runId
   }
 }
 

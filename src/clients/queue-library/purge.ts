@@ -16,19 +16,17 @@ export async function purge(queue: NamedQueue, options: PurgeOptions): Promise<n
     ...(key !== undefined && { filter: keyInRequest(key) }),
   } as const
   let dropped = 0
-  try {
-    return (
-      await changeAll(
-        body => askQueue(queue, routes.changeJobsAtStorage, { body }, CHANGE_MS),
-        change,
-        ({ changed }) => (dropped = changed),
-      )
-    ).changed
-  } catch (cause) {
+  const sums = await changeAll(
+    body => askQueue(queue, routes.changeJobsAtStorage, { body }, CHANGE_MS),
+    change,
+    ({ changed }) => (dropped = changed),
+  ).catch(cause => {
     if (dropped === 0) throw cause
     const { code, message } = cause as QueueError
     throw new QueueError(code, `the purge has dropped ${dropped} jobs, and others may be left: ${message}`, {
       cause,
     })
-  }
+  })
+  await queue.shared.tracked(queue.name).calls.applied(sums)
+  return sums.changed
 }

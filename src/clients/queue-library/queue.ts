@@ -1,5 +1,6 @@
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { moveJob } from '../../shared/protocol/rest/client/move-job.ts'
+import type { ChangeResult } from '../../shared/protocol/rest/job-change-schemas.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { Publisher, replay } from './events.ts'
@@ -119,7 +120,18 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async #send(line: string, signal?: AbortSignal): Promise<SendResult> {
-    const result = await this.#sender.send(line, signal)
+    let heard: ChangeResult | undefined
+    const result = await this.#sender.send(line, signal, one => {
+      heard = one as ChangeResult
+    })
+    if (heard?.pending !== undefined)
+      return this.shared
+        .tracked(this.name)
+        .calls.applied(heard, signal)
+        .then(
+          () => result,
+          (error: QueueError) => error,
+        )
     const isMissing = typeof result !== 'string' && result.code === 'UNKNOWN_GROUP'
     return isMissing
       ? new QueueError('UNKNOWN_TOPIC', result.message, { mayBeStored: result.mayBeStored })

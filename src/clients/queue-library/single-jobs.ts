@@ -1,6 +1,7 @@
 // Looks into one queue, and retries and removes its jobs.
 
 import type { FindJobQuery } from '../../shared/protocol/rest/one-job-schemas.ts'
+import type { Pending } from '../../shared/protocol/rest/pending-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, type QueueError } from './errors.ts'
@@ -14,16 +15,32 @@ export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promis
 }
 
 export async function retryJob(queue: NamedQueue, which: WhichJob): Promise<boolean> {
-  return (await askQueue(queue, routes.retryJobAtStorage, { body: positionOf(which) })).isChanged
+  return onceApplied(queue, await askQueue(queue, routes.retryJobAtStorage, { body: positionOf(which) }))
 }
 
 export async function removeJob(queue: NamedQueue, which: WhichJob): Promise<boolean> {
   try {
-    return (await askQueue(queue, routes.removeJobAtStorage, { body: positionOf(which) })).isChanged
+    return await onceApplied(
+      queue,
+      await askQueue(queue, routes.removeJobAtStorage, { body: positionOf(which) }),
+    )
   } catch (error) {
-    if ((error as QueueError).code === 'UNKNOWN_JOB') return false
-    throw error
+    const { code, mayBeStored } = error as QueueError
+    if (code !== 'UNKNOWN_JOB') throw error
+    // An attempt whose response was lost may have removed it, and its descendants may still be there.
+    const { calls } = queue.shared.tracked(queue.name)
+    if (mayBeStored) await calls.applied(await calls.pending({}))
+    return false
   }
+}
+
+/** Resolves with whether there was anything to change. */
+async function onceApplied(
+  { shared, name }: NamedQueue,
+  response: { readonly isChanged: boolean; readonly pending?: Pending },
+): Promise<boolean> {
+  await shared.tracked(name).calls.applied(response)
+  return response.isChanged
 }
 
 export async function showFlow(queue: NamedQueue, which: string | OneRun): Promise<FlowJob[]> {
@@ -34,7 +51,7 @@ export async function showFlow(queue: NamedQueue, which: string | OneRun): Promi
 
 export async function cancelFlow(queue: NamedQueue, which: string | OneRun): Promise<boolean> {
   const body = { ...nameOf(which), first: true }
-  return (await askQueue(queue, routes.cancelFlowAtStorage, { body })).isChanged
+  return onceApplied(queue, await askQueue(queue, routes.cancelFlowAtStorage, { body }))
 }
 
 export async function countJobs(queue: NamedQueue): Promise<JobCounts> {

@@ -164,6 +164,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   relay(routes.countReasons),
   relay(routes.showFlow),
   relay(routes.cancelFlow),
+  relay(routes.awaitFlow),
   relay(routes.listKeys),
   relay(routes.setKey),
   relay(routes.findJob),

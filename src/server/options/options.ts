@@ -232,6 +232,13 @@ export const OPTIONS = {
     'for tests: whether the memory of each queue is compared with its table after each transaction',
     { default: 'false', hidden: true },
   ),
+  hasSmallJobSteps: spec(
+    'storage.small-job-steps',
+    'small-job-steps',
+    { oneOf: ['true', 'false'] },
+    'for tests: whether purges and the changes of flows go in steps of very few jobs',
+    { default: 'false', hidden: true },
+  ),
   timeoutFactor: spec(
     'server.timeout-factor',
     'timeout-factor',

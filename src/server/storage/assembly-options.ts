@@ -1,3 +1,4 @@
+import { SMALL_STEPS, USUAL_STEPS } from '../../storage-node/jobs/store/step-limits.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import type { Options } from '../options/options.ts'
 import type { AssemblyOptions } from './assembly-parts.ts'
@@ -36,7 +37,11 @@ export function assemblyOptionsOf(
       coordinatedMax: budgets.coordinatedMax,
       jobBytesMax: budgets.jobBytes,
     },
-    jobs: { ...budgets, checksInvariants: options.checksJobStore === 'true' },
+    jobs: {
+      ...budgets,
+      checksInvariants: options.checksJobStore === 'true',
+      steps: options.hasSmallJobSteps === 'true' ? SMALL_STEPS : USUAL_STEPS,
+    },
     schemaBytesMax: budgets.schemaBytes,
     kafka: {
       login,

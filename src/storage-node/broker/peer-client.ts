@@ -27,7 +27,7 @@ const METADATA_LAG_MS = 1_000
  * By how much the in-flight slots to a peer are divided for each kind of request. One may wait for those of the kinds below it, and
  * the last for a commit. Two nodes that filled each other's slots with requests that wait would deadlock.
  */
-const SLOT_DIVISORS = { usual: 2, flowFlush: 8, flowCarry: 6, keyCapacity: 12 }
+const SLOT_DIVISORS = { usual: 2, flowWait: 8, flowCarry: 6, keyCapacity: 12 }
 export type SlotKind = keyof typeof SLOT_DIVISORS
 
 export type PeerClientParts = {
@@ -266,5 +266,5 @@ function newSlots(requestsMax: number): Record<SlotKind, Semaphore> {
   const countOf = (kind: SlotKind): number => slotCountOf(kind, requestsMax)
   const usual = new Semaphore(Math.max(1, countOf('usual')))
   const own = (kind: SlotKind): Semaphore => (countOf(kind) === 0 ? usual : new Semaphore(countOf(kind)))
-  return { usual, flowFlush: own('flowFlush'), flowCarry: own('flowCarry'), keyCapacity: own('keyCapacity') }
+  return { usual, flowWait: own('flowWait'), flowCarry: own('flowCarry'), keyCapacity: own('keyCapacity') }
 }

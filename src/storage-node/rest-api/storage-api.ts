@@ -30,7 +30,7 @@ import { handleCopyGroups, handleCopyRecords } from './endpoints/copies.ts'
 import { handleGiveUpDamage, handleShowDamage } from './endpoints/damage.ts'
 import { handleStorageFeatures } from './endpoints/features.ts'
 import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
-import { handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
+import { handleAwaitFlow, handleCancelFlow, handleReadChildren, handleShowFlow } from './endpoints/flows.ts'
 import { handleInSync } from './endpoints/in-sync.ts'
 import {
   handleChangeTrackedJobs,
@@ -145,6 +145,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleFindJob,
   handleShowFlow,
   handleCancelFlow,
+  handleAwaitFlow,
   handleListKeys,
   handleSetKey,
   handleReadChildren,

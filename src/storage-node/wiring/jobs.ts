@@ -69,7 +69,6 @@ export class Jobs {
       },
       flows: {
         carry: (schedule, request) => this.leaders.ask('carryFlows', schedule, request),
-        flush: schedule => this.leaders.ask('flushFlows', schedule, {}),
         askForCapacity: (schedule, asked) => this.leaders.ask('holdKeyCapacity', schedule, asked),
       },
       oldLetters,

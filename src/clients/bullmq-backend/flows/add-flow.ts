@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import type { IQueueBackend, JobJson } from 'bullmq'
 import { USUAL_PREFIX } from '../../../shared/base/bullmq-names.ts'
 import { flowFault } from '../../../shared/protocol/rest/flow-limits.ts'
-import type { ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import { QueueError } from '../../queue-library/errors.ts'
 import { bulkError } from '../bulk-outcomes.ts'
@@ -112,16 +112,20 @@ async function prepared(
   }
   return async () => {
     if (refused.has(root)) throw otherParent(parentKey!)
-    const attach = { id, bullmqQueue: queueKey, descendants }
-    const lock = link.claimOf(id)?.lock
-    const locked = lock === undefined ? null : await link.tryChange('work', { attach: { ...attach, lock } })
-    const { error } =
-      locked === null || locked.error?.code === 'LOCK_LOST'
-        ? await link.tryChange('manage', { attach })
-        : locked
+    const { error } = await attachTo(link, { id, bullmqQueue: queueKey, descendants })
     if (error !== undefined) throw missingParent(parentKey!, 'addJob')
     return root.id
   }
+}
+
+/** A handler needs no more than its lock. Without that it may go on, as on Redis, but only with its own job: another may have the id by now. */
+async function attachTo(link: Link, attach: ChangeOf<'attach'>): Promise<ChangeResult> {
+  const claim = link.claimOf(attach.id)
+  if (claim === undefined) return link.tryChange('manage', { attach })
+  const locked = await link.tryChange('work', { attach: { ...attach, lock: claim.lock } })
+  const status = locked.error?.code === 'LOCK_LOST' ? await link.status(attach.id) : null
+  if (status === null || status.addedAt !== claim.addedAt) return locked
+  return link.tryChange('manage', { attach: { ...attach, runId: status.runId! } })
 }
 
 function descendantOf({ queue }: Link, node: Node, under: number | undefined): Descendant {

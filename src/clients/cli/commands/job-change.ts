@@ -9,6 +9,7 @@ import { STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/j
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onceApplied } from '../queues/await-flow.ts'
 import { changeMatches, DONE } from '../queues/change-matches.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
@@ -49,11 +50,10 @@ export function cancelFlowCommand(group: Command): void {
     .argument('[id]', 'the id of the job')
     .addOption(runOption())
     .action(
-      onQueue(async ({ client, print }, groupId, _flags, command) => {
-        const cancelled = await client.call(routes.cancelFlow, {
-          params: { groupId },
-          body: idOrRunOf(command),
-        })
+      onQueue(async (session, groupId, _flags, command) => {
+        const { client, print } = session
+        const cancelling = client.call(routes.cancelFlow, { params: { groupId }, body: idOrRunOf(command) })
+        const cancelled = await onceApplied(session, groupId, await cancelling)
         const id = typedJob(command)
         const what = cancelled.isChanged
           ? `the flow below job ${printable(id)} is cancelled`
@@ -125,15 +125,12 @@ async function changeMany(session: Session, groupId: string, change: Change): Pr
   )
 }
 
-async function changeOne(
-  action: Action,
-  { client, print }: Session,
-  groupId: string,
-  command: Command,
-): Promise<void> {
+async function changeOne(action: Action, session: Session, groupId: string, command: Command): Promise<void> {
+  const { client, print } = session
   const [route, textOf] =
     action === 'retry' ? [routes.retryJob, retriedText] : [routes.removeJob, removedText]
-  const changed = await client.call(route, { params: { groupId }, body: whichOf(command) })
+  const changing = client.call(route, { params: { groupId }, body: whichOf(command) })
+  const changed = await onceApplied(session, groupId, await changing)
   const { job, isChanged } = changed
   const what = isChanged ? textOf(job) : `is ${job.phase}, so there is nothing to ${action}`
   print(changed, () => `job ${printable(typedJob(command))} ${what}`)

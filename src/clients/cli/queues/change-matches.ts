@@ -11,6 +11,7 @@ import {
 import { asFailure } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
+import { onceApplied } from './await-flow.ts'
 
 export const DONE = { retry: 'retried', remove: 'removed', purge: 'dropped' } as const
 
@@ -39,5 +40,5 @@ export async function changeMatches(session: Session, groupId: string, change: C
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
   if (sums.unread > 0) note('EVENTS_UNREAD', unreadSentence(sums.unread))
-  return sums
+  return onceApplied(session, groupId, sums)
 }

@@ -7,6 +7,7 @@ import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue
 import type { BodyOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
+import { onceApplied } from './await-flow.ts'
 
 export type Search = DeadFilter & {
   readonly state: StateFilter
@@ -38,12 +39,16 @@ export function countByReason(
   )
 }
 
-export function takeDead(
-  { client }: Session,
+export async function takeDead(
+  session: Session,
   groupId: string,
   body: Sendable<BodyOf<typeof routes.redriveQueue>>,
 ): Promise<Redriven> {
-  return redriveAll(next =>
-    client.call(routes.redriveQueue, { params: { groupId }, body: { ...body, next: next ?? undefined } }),
+  const sums = await redriveAll(next =>
+    session.client.call(routes.redriveQueue, {
+      params: { groupId },
+      body: { ...body, next: next ?? undefined },
+    }),
   )
+  return onceApplied(session, groupId, sums)
 }

@@ -2,15 +2,18 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { commandLine } from '../../../shared/base/command-line.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { awaitFlow } from '../../../shared/protocol/rest/client/await-flow.ts'
 import { ChangeWriter } from '../../../shared/protocol/rest/client/change-writer.ts'
 import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
 import type { Change, ChangeResult, ChangesBody } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { EventsAnswer, ReadAnswer, ReadBody } from '../../../shared/protocol/rest/job-read-schemas.ts'
+import type { AwaitedChange, AwaitedFlow, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { QueueError } from '../errors.ts'
 import { changeLine } from '../job-lines.ts'
 import type { Nodes } from '../nodes.ts'
+import { ANSWER_MS } from '../nodes.ts'
 import { type Patience, Sender } from '../sender.ts'
 
 /** A short wait, because a node that has gone silent is noticed only after it. */
@@ -49,7 +52,37 @@ export class JobCalls {
       patience,
     )
     if (heard === undefined) throw result
+    if (heard.pending !== undefined) await this.applied(heard, signal, patience !== undefined)
     return checked(heard)
+  }
+
+  /**
+   * Resolves when a change has reached all queues of its flow. A call of a handler outlasts any outage, and does not wait for a queue
+   * that is full: the slot of its job may be needed to make room there.
+   */
+  async applied(
+    { pending, runId }: { readonly pending?: Pending | undefined; readonly runId?: string },
+    signal?: AbortSignal,
+    isOfHandler = false,
+  ): Promise<void> {
+    const ask = async (body: { readonly awaited: AwaitedChange }): Promise<AwaitedFlow> => {
+      signal?.throwIfAborted()
+      const response = await throughOutages(
+        () => this.pending(body, signal),
+        isOfHandler ? signal : undefined,
+      )
+      return isOfHandler && response.pending?.isStuck ? {} : response
+    }
+    if (isOfHandler && pending?.isStuck) return
+    await awaitFlow(pending, ask, isOfHandler ? Number.POSITIVE_INFINITY : this.#nodes.timeoutMs).catch(
+      ({ code, message, cause }) =>
+        Promise.reject(new QueueError(code, message, { mayBeStored: true, runId, cause })),
+    )
+  }
+
+  async pending(body: { readonly awaited?: AwaitedChange }, signal?: AbortSignal): Promise<AwaitedFlow> {
+    const request = requestOf(routes.awaitFlowAtStorage, { params: this.#params, body })
+    return (await this.#nodes.retry(ask => ask(request), ANSWER_MS, signal)).body
   }
 
   async change(change: Change): Promise<ChangeResult> {
@@ -69,6 +102,7 @@ export class JobCalls {
     })
     const { results } = (await this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))).body
     this.#clients.push(client)
+    for (const result of results) if (result.pending !== undefined) await this.applied(result)
     return results.length === 0 ? null : results
   }
 

@@ -71,6 +71,7 @@ export function explainQueue(
     ...refusedJobs(known),
     ...skippedRuns(queue),
     ...pausedRepeats(queue),
+    ...stoppedSchedulers(queue),
     ...fullSchedule(queue),
     ...droppedHistory(queue),
     ...lost(known),
@@ -201,6 +202,14 @@ function pausedRepeats(queue: QueueRow): Finding[] {
   if (paused === 0) return []
   const remedy = advice`${command('cron list', queue)} shows which, and ${command('cron resume', queue, ['NAME'])} resumes one`
   return [finding('REPEATS_PAUSED', `${topic} has ${many(paused, 'paused repeating job')}`, { remedy })]
+}
+
+export function stoppedSchedulers(queue: QueueRow): Finding[] {
+  const { stopped = [] } = queue.schedule ?? {}
+  if (stopped.length === 0) return []
+  const what = `the job scheduler ${stopped.map(contentText).join(', ')} of ${shownName(queue)} has no next job, and will not run again`
+  const remedy = advice`call upsertJobScheduler for it again, as a restart of its application may do. If it is needed no more: ${command('cron delete', queue, ['NAME'])}`
+  return [finding('SCHEDULER_STOPPED', what, { remedy })]
 }
 
 export function fullSchedule({ schedule, tracked, ofStatuses }: QueueRow): Finding[] {

@@ -15,6 +15,7 @@ import {
   lateSchedule,
   partlyPromoted,
   paused,
+  stoppedSchedulers,
   stoppedSubscription,
   unwrittenLetters,
 } from './explain-queue.ts'
@@ -53,6 +54,7 @@ const TROUBLES: readonly Trouble[] = [
   { ofMany: 'cannot write their dead letters', find: queue => unwrittenLetters(queue, queue.letterFault) },
   { ofMany: 'are late with their scheduled jobs', find: lateSchedule },
   { ofMany: 'are full, and refuse new jobs', find: fullSchedule },
+  { ofMany: 'have a job scheduler without a next job', find: stoppedSchedulers },
   { ofMany: 'are only partly promoted', find: partlyPromoted },
   { ofMany: 'are paused', state: 'MOVING', hasOwnRemedy: true, find: paused },
   // Dead jobs may lie for days, and must not hide what is wrong with another queue.

@@ -53,6 +53,7 @@ export type FindingCode =
   | 'READERS_MISS_JOBS'
   | 'RUNS_SKIPPED'
   | 'REPEATS_PAUSED'
+  | 'SCHEDULER_STOPPED'
   | 'JOB_RUNS_LONG'
   | 'SCHEDULE_FULL'
   | 'HISTORY_DROPPED'

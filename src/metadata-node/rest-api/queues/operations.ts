@@ -1,7 +1,9 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { stateOfPurge, sumOfPurged } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { ChangedJobs, Purged } from '../../../shared/protocol/rest/bulk-schemas.ts'
+import { awaitFlow } from '../../../shared/protocol/rest/client/await-flow.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
+import type { AwaitedChange } from '../../../shared/protocol/rest/pending-schemas.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -46,6 +48,7 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
     [drop ? 'dropped' : 'reopened']: done.changed,
     ...(done.cancelled && { cancelled: done.cancelled }),
     ...(done.staysDead && { idTaken: done.staysDead.idTaken }),
+    ...(done.pending && { pending: done.pending }),
     next:
       done.next === null
         ? null
@@ -70,6 +73,11 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
     )
     steps.push(done.counts!)
     after = done.next
+    const ask = (awaited: { readonly awaited: AwaitedChange }) =>
+      askAbout(context, groupId, requestOf(routes.awaitFlowAtStorage, { params: { groupId }, body: awaited }))
+    await awaitFlow(done.pending, ask, 0).catch(({ message }) =>
+      Promise.reject(new DmqError('COMMIT_TIMEOUT', message)),
+    )
   }
   return steps.reduce(sumOfPurged)
 })

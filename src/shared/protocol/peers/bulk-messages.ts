@@ -4,6 +4,7 @@ import Type, { type Static } from 'typebox'
 import { Nullable } from '../rest/fields.ts'
 import { PHASES } from '../rest/job-phases.ts'
 import { DeadFilter } from '../rest/letter-schemas.ts'
+import { Pending } from '../rest/pending-schemas.ts'
 import { ListedStatus } from './listed-status.ts'
 import { toSchedule } from './to-schedule.ts'
 
@@ -53,6 +54,7 @@ export const changeMany = toSchedule(
     spared: number,
     idTaken: number,
     relatives: Type.Array(Relatives),
+    pending: Type.Optional(Pending),
   }),
 )
 

@@ -5,6 +5,7 @@ import { Nullable } from '../rest/fields.ts'
 import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
 import { ChangeResult } from '../rest/job-change-schemas.ts'
 import { Descendant } from '../rest/new-job-schemas.ts'
+import { AwaitedFlow, AwaitFlowBody, Pending } from '../rest/pending-schemas.ts'
 import { Content } from '../rest/record-schemas.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
@@ -38,6 +39,8 @@ const Order = Type.Object({
   token: text,
   /** Of its link. Release 0.7 leaves it out. */
   round: optional(number),
+  /** A repeat with this number only asks whether the descendants of the child have heard of it. */
+  serial: optional(number),
   reach: optional(Reach),
 })
 /** `id`: of the child. */
@@ -58,11 +61,20 @@ const Report = Type.Object({
 const FlowItem = Type.Union([Add, Order, Report])
 export type FlowItem = Static<typeof FlowItem>
 
-/** `missing`: there is no such child. `later`: it is to be sent again; `full` says why, if that may take long. `refused`: for good. */
+/** The links of a family that have yet to take effect. */
+const Left = Type.Pick(Pending, ['count', 'fault', 'isStuck'])
+export type Left = Static<typeof Left>
+
+/**
+ * `missing`: there is no such child. `later`: it is to be sent again; `full` says why, if that may take long. `refused`: for good.
+ * `below`: the child has it, and it is to be sent again until its descendants have too. `unreached`: done, except in this queue.
+ */
 const FlowResult = Type.Union([
   Type.Enum(['done', 'missing', 'later']),
   Type.Object({ full: text }),
   Type.Object({ refused: text }),
+  Type.Object({ below: Left }),
+  Type.Object({ unreached: text }),
 ])
 export type FlowResult = Static<typeof FlowResult>
 
@@ -83,8 +95,7 @@ export const carryFlows = toSchedule(
   Type.Object({ session: text, results: Nullable(Type.Array(FlowResult)) }),
 )
 
-/** Waits a moment for what the leader has to tell other queues. */
-export const flushFlows = toSchedule('flow-flush', {}, Type.Boolean())
+export const awaitFlows = toSchedule('flow-wait', AwaitFlowBody.properties, AwaitedFlow)
 
 /** `ids`: of the children with that key. Room is held under `ticket`, but only if `isSend`: a job's later children need none. */
 const KeyCapacityRequest = Type.Object({

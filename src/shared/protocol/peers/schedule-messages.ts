@@ -46,6 +46,7 @@ export const showSchedule = binaryMessage({
         tracked: text.or('null').tagged(7, 0),
         /** Those of `count` that are records of the topic, and no jobs of a queue. */
         delayedRecords: i32.tagged(10, 0),
+        stopped: list(text).tagged(11, 0),
       }),
     ),
   },

@@ -5,6 +5,7 @@ import { closed, Nullable } from './fields.ts'
 import { count, flag } from './job-fields.ts'
 import { DeadFilter } from './letter-schemas.ts'
 import { Cursor, StateWord } from './one-job-schemas.ts'
+import { Pending } from './pending-schemas.ts'
 
 export const ChangeJobsBody = Type.Object(
   {
@@ -71,6 +72,7 @@ export const ChangedJobs = Type.Object({
   left: Type.Optional(count('how many jobs are still to be looked at')),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),
+  pending: Type.Optional(Pending),
   next: Nullable(
     Type.String({ description: 'pass it as `after`, with the same body; null: the change has ended' }),
   ),

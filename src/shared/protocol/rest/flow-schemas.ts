@@ -6,6 +6,7 @@ import { CHILD_STATES, IF_FAILED } from './flow-limits.ts'
 import { flag, positive, RunId, whole } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { NameQuery } from './named-path.ts'
+import { Pending } from './pending-schemas.ts'
 import { STATUS_LIMITS } from './status-limits.ts'
 import { JobId } from './status-schemas.ts'
 
@@ -90,4 +91,5 @@ export const CancelFlowBody = Type.Object(
 )
 export const CancelledFlow = Type.Object({
   isChanged: Type.Boolean({ description: 'false: the job has no children' }),
+  pending: Type.Optional(Pending),
 })

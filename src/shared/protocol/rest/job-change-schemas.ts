@@ -19,6 +19,7 @@ import {
   whole,
 } from './job-fields.ts'
 import { Add, Descendants, Keep, lifo, when } from './new-job-schemas.ts'
+import { Pending } from './pending-schemas.ts'
 import { recordContent } from './record-schemas.ts'
 import { STATUS_LIMITS as LIMITS } from './status-limits.ts'
 import { BullmqQueue, JobId, Priority, Result } from './status-schemas.ts'
@@ -79,12 +80,16 @@ export const Change = Type.Object(
     end: optional(End),
     take: optional(Take),
     attach: optional(
-      object('gives a job more children, and leaves its state. Those that it has already are passed over', {
-        id: JobId,
-        lock: Lock,
-        bullmqQueue: BullmqQueue,
-        descendants: Descendants,
-      }),
+      object(
+        'gives a job more children, and leaves its state. Those that it has already are passed over. A cancelled job takes none',
+        {
+          id: JobId,
+          runId: optional(RunId),
+          lock: Lock,
+          bullmqQueue: BullmqQueue,
+          descendants: Descendants,
+        },
+      ),
     ),
     unschedule: optional(
       object(
@@ -239,6 +244,8 @@ export const ChangeResult = Type.Object({
   ),
   passed: optional(whole('jobs that were looked at, and stay. For freeIds: where to go on')),
   taken: optional(Taken),
+  runId: optional(Type.String({ description: 'of a job that is added with children' })),
+  pending: optional(Pending),
   endsKey: flag(
     'true: the job is refused for now, and its queue has order by key. Send no later job of its key before it',
   ),

@@ -6,6 +6,7 @@ import { count, flag, object, oneOf, positive, text } from './job-fields.ts'
 import { PHASES } from './job-phases.ts'
 import { KeySha256 } from './key-schemas.ts'
 import { NameQuery } from './named-path.ts'
+import { Pending } from './pending-schemas.ts'
 import { JOB_STATES } from './queue-view-schemas.ts'
 import { recordContent } from './record-schemas.ts'
 
@@ -194,6 +195,7 @@ export const Redriven = Type.Object({
   unusable: count('always 0'),
   cancelled: Type.Optional(count('cancelled jobs, which stay dead. Only a retry by its id revives one')),
   idTaken: Type.Optional(count('unique jobs that stay dead: other jobs have their ids')),
+  pending: Type.Optional(Pending),
   stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),
   next: Nullable(RedrivePlace),
 })

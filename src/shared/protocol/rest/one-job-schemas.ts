@@ -5,6 +5,7 @@ import { OUTCOMES_MAX } from './job-limits.ts'
 import { PHASES, STATE_FILTERS } from './job-phases.ts'
 import { Before, DeadFilter, LISTED_MAX, ShownRecord } from './letter-schemas.ts'
 import { NameQuery } from './named-path.ts'
+import { Pending } from './pending-schemas.ts'
 import { JOB_STATES } from './queue-view-schemas.ts'
 import { JobStatus } from './status-schemas.ts'
 
@@ -78,6 +79,7 @@ export type FoundJobs = Static<typeof FoundJobs>
 export const ChangedJob = Type.Object({
   job: Type.Object(FoundJob.properties, { description: 'as it was before' }),
   isChanged: Type.Boolean({ description: 'false: there was nothing to do in that state' }),
+  pending: Type.Optional(Pending),
 })
 export type ChangedJob = Static<typeof ChangedJob>
 

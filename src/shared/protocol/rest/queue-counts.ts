@@ -123,6 +123,7 @@ export async function redriveAll(step: (next: Redriven['next']) => Promise<Redri
       sums[name] += done[name]
     for (const name of ['dropped', 'idTaken', 'cancelled'] as const)
       if (done[name] !== undefined) sums[name] = (sums[name] ?? 0) + done[name]
+    if (done.pending !== undefined) sums.pending = done.pending
     sums.stalled = done.stalled
     sums.next = done.next
   } while (sums.next !== null)

@@ -250,6 +250,11 @@ export const QueueRow = Type.Object({
         skipping: Type.Optional(
           Type.Array(Type.String(), { description: 'up to 10 of them whose last run was skipped' }),
         ),
+        stopped: Type.Optional(
+          Type.Array(Type.String(), {
+            description: 'up to 10 job schedulers of BullMQ that lack their next job',
+          }),
+        ),
         takenIds: Type.Optional(count('ids of unique jobs that were delivered, and are still taken')),
         isFull: flag('its leader has no room for new ids'),
       },

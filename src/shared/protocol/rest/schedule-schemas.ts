@@ -128,7 +128,7 @@ export const RepeatView = Type.Object({
   isBullmq: Type.Optional(
     Type.Literal(true, {
       description:
-        'it is a job scheduler of BullMQ. That can only be deleted here, and its past runs are not known. Its one next run lies in the past while that job waits for a worker, and after its last run',
+        'it is a job scheduler of BullMQ. That can only be deleted here. Its one next run lies in the past while that job waits for a worker, and after its last run',
     }),
   ),
   cron: Nullable(Type.String({ description: 'its cron pattern; null: it has an interval' })),

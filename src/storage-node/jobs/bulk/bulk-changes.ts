@@ -6,8 +6,11 @@ import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
+import type { AwaitedChange, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
+import type { PendingChanges } from '../flows/pending.ts'
 import { hasKind } from '../log/job-keys.ts'
 import type { Status } from '../rules/status.ts'
+import { awaitedSince, awaitedTogether } from '../store/changes/awaited.ts'
 import { move } from '../store/changes/changes.ts'
 import { carryOut } from '../store/changes/steps.ts'
 import { isAwaited } from '../store/changes/tell-parent.ts'
@@ -23,10 +26,8 @@ import { Walks } from './walks.ts'
 export type Step = Omit<RequestIn<typeof messages.changeMany>, 'topicId'>
 export type Stepped = NonNullable<ResponseIn<typeof messages.changeMany>>
 
-/** One transaction looks at so many jobs. All other queues of the node wait meanwhile. */
-const JOBS_AT_ONCE = 200
-/** A step ends after this time, or after so many jobs. */
-const STEP = { ms: 500, jobs: 20_000 }
+/** A step ends after this time, if not at its limit of jobs. */
+const STEP_MS = 500
 /** Adopted jobs can be each other's parents for a moment, so the way up to an ancestor must end. */
 const LEVELS_MAX = 8
 /** A step is repeated for no longer. After that the selection is made again. */
@@ -42,6 +43,8 @@ type Walk = {
   /** Of a dry run. The others store theirs with the changes that it counts. */
   readonly tally: Tally
   readonly relatives: Relatives[]
+  /** What parents and children have to hear of it. Null: that is too much to name, or began at another leader. */
+  awaited: AwaitedChange | null
 }
 
 type Run = Step & {
@@ -54,9 +57,11 @@ type Run = Step & {
 export class BulkChanges {
   readonly walks: Walks<Walk>
   readonly #store: Store
+  readonly #pending: PendingChanges
 
-  constructor(store: Store) {
+  constructor(store: Store, pending: PendingChanges) {
     this.#store = store
+    this.#pending = pending
     this.walks = new Walks(store.broker.clock, REST_MS, () => store.table.size)
   }
 
@@ -75,7 +80,10 @@ export class BulkChanges {
       () => step.boundary === undefined,
     )
     const { walk, stepped } = run
-    const stopAt = { ms: clock.monotonic() + STEP.ms, job: Math.min(walk.size, walk.next + STEP.jobs) }
+    const stopAt = {
+      ms: clock.monotonic() + STEP_MS,
+      job: Math.min(walk.size, walk.next + store.steps.jobsInRequest),
+    }
     try {
       for (let goesOn = step.boundary !== undefined; goesOn;) {
         // The other queues of the node have their turn during the commit.
@@ -88,8 +96,11 @@ export class BulkChanges {
       throw error
     }
     if (walk.next === walk.size) this.walks.delete(step.id)
+    const isOver = walk.next === walk.size && step.boundary !== undefined && !step.isDryRun
+    const pending = isOver ? await this.#pendingOf(run) : undefined
     return {
       ...stepped,
+      ...(pending && { pending }),
       left: walk.size - walk.next,
       spared: walk.spared,
       idTaken: walk.idTaken,
@@ -97,11 +108,18 @@ export class BulkChanges {
     }
   }
 
+  async #pendingOf({ walk, wanted, boundary }: Run): Promise<Pending | undefined> {
+    const awaited = walk.awaited ?? this.#pending.all(wanted.action === 'retry', boundary.sequence)
+    await this.#pending.wait(awaited, true)
+    return this.#pending.pendingOf(awaited)
+  }
+
   /** In a transaction, so that the table has all requests that have come before. */
   #begin({ counters }: Transaction, step: Step, test: JobTest | null): Run {
     const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
     const known = step.boundary && this.walks.get(step.id)
     const walk = known ?? this.walks.set(step.id, this.#select(step.wanted, test))
+    if (step.boundary !== undefined && known === undefined) walk.awaited = null
     const stepped = {
       boundary,
       tally: step.tally,
@@ -126,7 +144,17 @@ export class BulkChanges {
       freesIds ? [...parts, { list: 'notes' }] : parts,
       test?.keyHash,
     )
-    return { selection, size: selection.size, next: 0, spared: 0, idTaken: 0, tally: {}, relatives: [] }
+    const awaited = { families: [], reports: [] }
+    return {
+      selection,
+      size: selection.size,
+      next: 0,
+      spared: 0,
+      idTaken: 0,
+      tally: {},
+      relatives: [],
+      awaited,
+    }
   }
 
   async #takeSome(transaction: OpenTransaction, run: Run): Promise<void> {
@@ -135,7 +163,7 @@ export class BulkChanges {
     const tally = run.isDryRun
       ? walk.tally
       : laterOf(run.tally, await transaction.run(reading => reading.note(name)))
-    const end = Math.min(walk.size, walk.next + JOBS_AT_ONCE)
+    const end = Math.min(walk.size, walk.next + this.#store.steps.jobs)
     for (; walk.next < end && !transaction.isHalfFull; walk.next++) {
       const selected = walk.selection.at(walk.next)
       const savepoint = transaction.savepoint()
@@ -155,6 +183,12 @@ export class BulkChanges {
       }
     }
     stepped.tally = tally
+    const more = awaitedSince(transaction.effects, 0)
+    if (more !== null && walk.awaited !== null) {
+      const awaited = awaitedTogether([walk.awaited, more])
+      walk.awaited =
+        awaited.families.length + awaited.reports.length > this.#store.steps.named ? null : awaited
+    }
     if (transaction.isEmpty) return
     transaction.setNote(name, {
       name,

@@ -1,10 +1,10 @@
 // What the leader of a child does for its parent.
 
-import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { FlowItem, FlowResult, Left } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../rules/family.ts'
-import { isAddedAgain, mayAdopt, PROBE_HOPS_MAX } from '../rules/family.ts'
+import { isAddedAgain, isSameParent, mayAdopt, PROBE_HOPS_MAX } from '../rules/family.ts'
 import { givenIdOf } from '../rules/names.ts'
 import { hasLostChildren } from '../rules/parent-steps.ts'
 import type { Status } from '../rules/status.ts'
@@ -13,13 +13,21 @@ import { add } from '../store/changes/add.ts'
 import type { ChangeContext } from '../store/changes/children.ts'
 import { attach, cancel, reachFor } from '../store/changes/children.ts'
 import type { StoredReport } from '../store/changes/flow-rows.ts'
-import { dropReport, giveOrder, putReport, report, reportName } from '../store/changes/flow-rows.ts'
+import {
+  dropReport,
+  giveOrder,
+  putOrderNote,
+  putReport,
+  report,
+  reportName,
+  unreachedName,
+} from '../store/changes/flow-rows.ts'
 import { takeBack } from '../store/changes/set-aside.ts'
 import { carryOut, isRefusal } from '../store/changes/steps.ts'
 import { reportState } from '../store/changes/tell-parent.ts'
 import { childOf } from '../store/find-job.ts'
 import { asideIdOf } from '../store/job-id.ts'
-import type { Transaction } from '../store/transaction.ts'
+import type { StoredNote, Transaction } from '../store/transaction.ts'
 import { parentOf } from './settle-link.ts'
 
 type Add = Extract<FlowItem, { readonly type: 'add' }>
@@ -55,7 +63,10 @@ export function takeChild(
   if (jobs === undefined) return 'missing'
 
   const [{ adopts, ...job }, ...descendants] = jobs as [Descendant, ...Descendant[]]
-  if (other?.id === id && adopts !== undefined && mayAdopt(other, adopts.link))
+  if (
+    other?.id === id &&
+    ((adopts !== undefined && mayAdopt(other, adopts.link)) || isSameParent(other.parent, parent))
+  )
     return adopt(transaction, { ...other, parent }, job.bullmqQueue, descendants, context)
   const { error, duplicateOf } = add(transaction, { ...job, descendants }, context, parent)
   if (error === undefined && duplicateOf === undefined) {
@@ -142,11 +153,21 @@ function resultOfJob(transaction: Transaction, { result, resultAt }: Status): st
   return resultAt === undefined ? result : transaction.record(resultAt)?.value?.toString()
 }
 
+/** Says what is left of the changes of a family. `removes`: they take jobs away. */
+export type LeftOf = (family: number, removes: boolean) => Left | null
+
+const JUST_BEGUN: FlowResult = { below: { count: 1 } }
+
+/** An order for a child with children leaves a note with their family, since that child may be gone when its repeat asks for them. */
 export function takeOrder(
   transaction: Transaction,
   from: string,
-  { type, id, token, round = 0, reach }: Order,
+  { type, id, token, round = 0, reach, serial }: Order,
+  leftOf: LeftOf,
 ): FlowResult {
+  const noteName = `dmq order ${from} ${token} ${serial}`
+  const note = transaction.note(noteName)
+  if (note !== undefined) return askBelow(transaction, note, leftOf)
   const known = childOf(transaction, id, { queue: from, token })
   if (known === undefined) {
     const name = reportName({ parent: { queue: from, token }, id })
@@ -168,6 +189,18 @@ export function takeOrder(
       isSilent: false,
       as: type === 'cancel' ? 'lost' : 'removed',
     })
-  }
-  return 'done'
+  } else return 'done'
+  if (status.children === undefined) return 'done'
+  putOrderNote(transaction, noteName, `${status.children.number}`)
+  return JUST_BEGUN
+}
+
+function askBelow(transaction: Transaction, { name, value }: StoredNote, leftOf: LeftOf): FlowResult {
+  // The table lacks an order of this very transaction.
+  if (transaction.hasChanged('note', name)) return JUST_BEGUN
+  const below = leftOf(Number(value), true)
+  if (below !== null) return { below }
+  const unreached = transaction.note(unreachedName(Number(value)))?.value
+  transaction.setNote(name, null)
+  return unreached === undefined ? 'done' : { unreached }
 }

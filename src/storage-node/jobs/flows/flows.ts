@@ -1,11 +1,9 @@
 import type { Soon } from '../../../shared/base/soon.ts'
-import { timeoutOf, within } from '../../../shared/io/clock.ts'
-import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FlowCounts } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { hashOf } from '../log/job-keys.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'
 import type { Routine } from '../log/routine.ts'
-import type { Family, Link } from '../rules/family.ts'
+import type { Link } from '../rules/family.ts'
 import { familyOf, isLive, isUnborn, linkIndexOf } from '../rules/table/link-rows.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
@@ -13,12 +11,14 @@ import { linkName, queueHashOf } from '../store/changes/flow-rows.ts'
 import type { Outgoing } from '../store/effects.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction, Transaction, Written } from '../store/transaction.ts'
+import type { LeftOf } from './child-side.ts'
 import type { InboxParts } from './inbox.ts'
 import { Inbox } from './inbox.ts'
 import { type AskForCapacity, KeyCapacity } from './key-capacity.ts'
 import { carryOutOrders } from './orders.ts'
 import type { Carry } from './outbox.ts'
 import { Outbox } from './outbox.ts'
+import { PendingChanges } from './pending.ts'
 import type { ShortWayParts } from './short-way.ts'
 import { deliverWithinQueue } from './short-way.ts'
 import { Staging } from './staging.ts'
@@ -26,15 +26,11 @@ import { Staging } from './staging.ts'
 const WATCH_MS = 1_000
 /** An operator may have deleted the records of a schedule, of which no metadata tells. */
 const RECHECK_MS = 600_000
-/** A request waits so long for the queues that have to hear of it. */
-const DELIVERY_MS = 1_000
 const FAULTS_TOLD = 10
 
-export type FlowsParts = Omit<InboxParts, 'store' | 'staging' | 'isConfirmed'> & {
+export type FlowsParts = Omit<InboxParts, 'store' | 'staging' | 'isConfirmed' | 'leftOf'> & {
   readonly carry: Carry
   readonly askForCapacity: AskForCapacity
-  /** Waits a moment for what the leader of a schedule has to tell other queues. */
-  readonly flush: (schedule: Topic) => Promise<unknown>
 }
 
 /** What the leader of a schedule does for flows. No client has to stay alive for them. */
@@ -42,6 +38,7 @@ export class Flows {
   readonly staging: Staging
   readonly inbox: Inbox
   readonly keyCapacity: KeyCapacity
+  readonly pending: PendingChanges
   readonly #store: Store
   readonly #parts: FlowsParts
   /** By the names of the other queues. */
@@ -52,6 +49,7 @@ export class Flows {
   readonly #orders: Routine
   /** False: the links that earlier leaders have left are not all due yet, so none counts as confirmed. */
   #isLoaded: boolean
+  #isStopped = false
 
   constructor(store: Store, parts: FlowsParts) {
     const { table, broker } = store
@@ -60,26 +58,34 @@ export class Flows {
     this.staging = new Staging(store)
     this.keyCapacity = new KeyCapacity(store, parts.askForCapacity)
     const { isConfirmed } = this.#shortWay
-    this.inbox = new Inbox({ ...parts, store, staging: this.staging, isConfirmed })
+    const isKnown = (): boolean => this.#isLoaded && !this.#isStopped
+    this.pending = new PendingChanges(store, { ...this.#outboxes, isKnown })
+    const leftOf: LeftOf = (family, removes) => this.pending.leftOf(family, removes)
+    this.inbox = new Inbox({ ...parts, store, staging: this.staging, isConfirmed, leftOf })
     this.#upkeep = store.routine(broker.clock, () => this.#keepUp())
-    this.#orders = store.routine(broker.clock, () => carryOutOrders(store, link => this.#isConfirmed(link)))
+    this.#orders = store.routine(broker.clock, async () => {
+      await carryOutOrders(store, link => this.#isConfirmed(link))
+      this.pending.moved()
+    })
     this.#isLoaded = table.count('links') + table.count('reports') === 0
     if (!this.#isLoaded || table.count('unborn') > 0) void this.#upkeep.run()
     if (table.count('orders') > 0) void this.#orders.run()
   }
 
   stop(): void {
-    for (const outbox of this.#allOutboxes) outbox.stop()
-  }
-
-  get #allOutboxes(): Outbox[] {
-    return [...this.#outboxes.links.values(), ...this.#outboxes.reports.values()]
+    this.#isStopped = true
+    for (const all of Object.values(this.#outboxes)) for (const outbox of all.values()) outbox.stop()
   }
 
   #outboxFor(about: Outgoing['about'], queue: string): Outbox {
     const known = this.#outboxes[about].get(queue)
     if (known !== undefined) return known
-    const outbox = new Outbox(this.#store, this.#parts.carry, about, queue)
+    const outbox = new Outbox(
+      this.#store,
+      { carry: this.#parts.carry, moved: () => this.pending.moved() },
+      about,
+      queue,
+    )
     this.#outboxes[about].set(queue, outbox)
     if (about === 'links') this.#noteLeader(queue)
     return outbox
@@ -130,23 +136,6 @@ export class Flows {
   /** Resolves when the links of deleted parents are gone, and all other orders are carried out. */
   async ordersDone(): Promise<void> {
     if (this.#store.table.count('orders') > 0) await this.#orders.run()
-  }
-
-  /** Waits a moment until the other queues have heard of all that is committed, down to the last level of these families. */
-  async delivered(families: readonly Family[] = []): Promise<void> {
-    const { broker } = this.#store
-    const end = broker.clock.monotonic() + timeoutOf(broker.clock, DELIVERY_MS)
-    const levels = families.reduce((most, { levels }) => Math.max(most, levels), 1)
-    const queues = [...new Set(families.flatMap(({ queues }) => queues))]
-    const all = async (): Promise<void> => {
-      await this.ordersDone()
-      await Promise.all(this.#allOutboxes.map(outbox => outbox.flushed()))
-      for (let level = 1; level < levels && broker.clock.monotonic() < end; level++) {
-        const schedules = queues.flatMap(queue => logOfQueue(broker.clusterView.image, queue) ?? [])
-        await Promise.all(schedules.map(this.#parts.flush))
-      }
-    }
-    await within(all(), end - broker.clock.monotonic(), broker.timeouts, undefined)
   }
 
   /** For those who watch a queue. Undefined: it has nothing to do with flows now. */
@@ -209,6 +198,7 @@ export class Flows {
     }
     this.#send([...outgoingOf('reports', reports, names), ...this.#liveLinks(names)])
     this.#isLoaded = true
+    this.pending.moved()
   }
 
   /** `names`: of the queues that are meant, by their hashes. */

@@ -2,6 +2,7 @@ import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-m
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import { branchBelow } from '../rules/family.ts'
+import { isFinished } from '../rules/status.ts'
 import { capacityCheck, spareRowsOf } from '../store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../store/changes/children.ts'
 import { asNewParent } from '../store/changes/children.ts'
@@ -9,6 +10,7 @@ import { tooLarge } from '../store/changes/requests.ts'
 import { childOf } from '../store/find-job.ts'
 import type { Store } from '../store/store.ts'
 import type { Transaction } from '../store/transaction.ts'
+import type { LeftOf } from './child-side.ts'
 import { takeChild, takeOrder } from './child-side.ts'
 import type { Staging } from './staging.ts'
 import type { IsConfirmed } from './take-report.ts'
@@ -27,7 +29,11 @@ export type InboxParts = {
   readonly store: Store
   readonly staging: Staging
   readonly isConfirmed: IsConfirmed
+  readonly leftOf: LeftOf
 }
+
+/** `family`: of a child that is there. Whether its own children are too is known only after the transaction. */
+type Taken = FlowResult | { readonly family: number }
 
 /** Takes what the leaders of other queues, and this one, say about flows. */
 export class Inbox {
@@ -40,21 +46,28 @@ export class Inbox {
   async take(request: Carried): Promise<CarryResponse> {
     const { store } = this.#parts
 
-    const results = new Map<FlowItem, FlowResult>()
+    const results = new Map<FlowItem, Taken>()
     const known = await store.committed(async () => {
       await this.#takeAll(request, results)
       return store.valueAt<Session>(store.rowOf('session', sessionName(request)))
     })
     const isTaken = request.items.length > 0 && results.size === request.items.length
-    return { session: known?.session ?? '', results: isTaken ? [...results.values()] : null }
+    const all = isTaken ? Array.from(results.values(), one => this.#resultOf(one)) : null
+    return { session: known?.session ?? '', results: all }
   }
 
-  async #takeAll(request: Carried, results: Map<FlowItem, FlowResult>): Promise<void> {
+  #resultOf(taken: Taken): FlowResult {
+    if (typeof taken !== 'object' || !('family' in taken)) return taken
+    const below = this.#parts.leftOf(taken.family, false)
+    return below === null ? 'done' : { below }
+  }
+
+  async #takeAll(request: Carried, results: Map<FlowItem, Taken>): Promise<void> {
     const { store, staging } = this.#parts
     const { items, from } = request
     let isFenced = false
     const takeEach = async (some: readonly FlowItem[], staged?: Staged): Promise<void> => {
-      const taken = new Map<FlowItem, FlowResult | null>()
+      const taken = new Map<FlowItem, Taken | null>()
       await store.writeEach(
         some,
         (transaction, item) => {
@@ -111,11 +124,14 @@ export class Inbox {
     return Math.max(capacity() + store.spareRows, spareRowsOf(store, waiting))
   }
 
-  #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): FlowResult {
+  #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): Taken {
     if (item.type === 'report') return takeReport(transaction, from, item, this.#parts.isConfirmed)
-    return item.type === 'add'
-      ? takeChild(transaction, from, item, context)
-      : takeOrder(transaction, from, item)
+    if (item.type !== 'add') return takeOrder(transaction, from, item, this.#parts.leftOf)
+    const result = takeChild(transaction, from, item, context)
+    if (result !== 'done' || item.isOrphan || item.jobs?.length === 1) return result
+    const child = childOf(transaction, item.id, { queue: from, token: item.parent.token })
+    // The report of a finished child waits for this response.
+    return child?.children === undefined || isFinished(child) ? result : { family: child.children.number }
   }
 }
 

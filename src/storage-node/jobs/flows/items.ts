@@ -11,9 +11,11 @@ import {
   isOrphaned,
   jobsOf,
   putLink,
+  putOrderNote,
   reportName,
   resultOf,
   sendLink,
+  unreachedName,
 } from '../store/changes/flow-rows.ts'
 import type { Reader } from '../store/reader.ts'
 import type { Store } from '../store/store.ts'
@@ -27,7 +29,8 @@ export function itemOfLink(
 ): FlowItem {
   const { store } = reader
   const { id, token, order, reach, parentId, parentBullmqQueue, family, round, ifFailed, branch } = link
-  if (order !== undefined) return { type: order, id, token, round, ...(reach && { reach: [...reach] }) }
+  if (order !== undefined)
+    return { type: order, id, token, round, serial: link.serial ?? 0, ...(reach && { reach: [...reach] }) }
   const parent = {
     id: parentId,
     family,
@@ -100,8 +103,10 @@ export function afterResponse(
   const isMissing = result === 'missing' && link.state !== 'completed' && !link.isGone
   const { store } = transaction
   if (isMissing && item.type === 'add' && mayAddAgain(transaction, link)) return 'needsJobs'
+  if (typeof result === 'object' && 'unreached' in result)
+    putOrderNote(transaction, unreachedName(link.family), result.unreached)
   if (link.state === 'leaving') return void dropLink(transaction, link)
-  const plain = { ...link, order: undefined, reach: undefined }
+  const plain = { ...link, order: undefined, reach: undefined, serial: undefined }
   if (typeof result === 'object' && 'refused' in result)
     settleLink(transaction, plain, { outcome: 'lost', reason: result.refused })
   else if (isMissing && link.state === 'open')

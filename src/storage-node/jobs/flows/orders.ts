@@ -1,16 +1,22 @@
-// Carries out what is to be done with all links of a parent. That may take many commits, so it is stored, and no request waits for it.
+// Carries out what is to be done with all links of a parent. That may take many commits, so it is stored.
 
 import type { Link } from '../rules/family.ts'
 import { CHILD_STATES, familyAfter, retriedLink } from '../rules/family.ts'
 import { isUnborn, linkIndexOf, linkRowsOf } from '../rules/table/link-rows.ts'
 import type { StoredLink, StoredOrder } from '../store/changes/flow-rows.ts'
-import { dropLink, orderName, sendLink, withoutJobs } from '../store/changes/flow-rows.ts'
+import {
+  dropLink,
+  orderName,
+  putOrderNote,
+  sendLink,
+  unreachedName,
+  withoutJobs,
+} from '../store/changes/flow-rows.ts'
 import { carryOut } from '../store/changes/steps.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import { parentOf } from './settle-link.ts'
 
-const LINKS_AT_ONCE = 500
 const ORDERS_AT_ONCE = 200
 
 /** `isConfirmed`: whether the child of a link is known to be there, and nothing about it is on its way. */
@@ -41,11 +47,11 @@ async function goOn(
   isConfirmed: (link: Link) => boolean,
 ): Promise<number | null> {
   const { store } = transaction
-  const rows = linkRowsOf(store.table, order.family, CHILD_STATES, order.from, LINKS_AT_ONCE)
+  const rows = linkRowsOf(store.table, order.family, CHILD_STATES, order.from, store.steps.links)
   const parent =
     order.type === 'retry' ? await transaction.run(reading => parentOf(reading, order)) : undefined
   let family = parent?.children
-  let from = rows.length < LINKS_AT_ONCE ? null : linkIndexOf(rows.at(-1)!) + 1
+  let from = rows.length < store.steps.links ? null : linkIndexOf(rows.at(-1)!) + 1
   for (const [i, row] of rows.entries()) {
     if (i > 0 && transaction.isHalfFull) {
       from = linkIndexOf(row)
@@ -69,16 +75,18 @@ async function goOn(
 
 function passOn(
   transaction: OpenTransaction,
-  { type, reach }: StoredOrder,
+  { type, reach, serial }: StoredOrder,
   link: StoredLink,
   isConfirmed: boolean,
 ): void {
   const isReached = reach?.includes(link.queue) ?? true
+  if (!isReached && (type === 'remove' || link.state !== 'completed'))
+    putOrderNote(transaction, unreachedName(link.family), link.queue)
   if (type === 'cancel' || type === 'removeWaiting') {
     if (isReached && (type === 'cancel' || link.state === 'open'))
-      sendLink(transaction, { ...link, order: type, reach })
+      sendLink(transaction, { ...link, order: type, reach, serial })
   } else if (type === 'remove' && isReached)
-    sendLink(transaction, { ...withoutJobs(transaction, link), state: 'leaving', order: type, reach })
+    sendLink(transaction, { ...withoutJobs(transaction, link), state: 'leaving', order: type, reach, serial })
   // Without the link, an add that is still on its way could bring back a child that has finished.
   else if (!isConfirmed) sendLink(transaction, { ...link, state: 'leaving' })
   else dropLink(transaction, link)

@@ -1,11 +1,12 @@
+import { backoffMs } from '../../../shared/base/backoff.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
+import type { FlowItem, FlowResult, Left } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { logOfQueue, mayGetLog } from '../log/log-of-queue.ts'
 import type { Routine } from '../log/routine.ts'
-import { isLive } from '../rules/table/link-rows.ts'
+import { familyOf, isLive } from '../rules/table/link-rows.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
 import { dropReport } from '../store/changes/flow-rows.ts'
@@ -15,10 +16,10 @@ import type { Reader } from '../store/reader.ts'
 import type { Store } from '../store/store.ts'
 import type { Carried, CarryResponse } from './inbox.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
+import { together } from './pending.ts'
 
-const ITEMS_MAX = 500
 const BYTES_USUAL = 512 * 1024
-const RETRY_MS = { soon: 5, usual: 200 }
+const RETRY_MS = { first: 2, max: 200 }
 /** The reports for a deleted queue wait this long for its restore. After a later one, the children that are no longer kept run again. */
 const ORPHANED_MS = 86_400_000
 
@@ -26,8 +27,24 @@ export type Carry = (schedule: Topic, request: Carried) => Promise<CarryResponse
 
 /** A row as it was when its item was made. */
 type Sent = { readonly high: number; readonly entry: Entry; readonly offset: number; readonly item: FlowItem }
-/** `withJobs`: its child is thought to be missing. */
-type Entry = { readonly number: number; readonly withJobs: boolean }
+type Entry = {
+  /** True: its child is thought to be missing. */
+  readonly withJobs: boolean
+  /** Of a link. 0: it is a report. */
+  readonly family: number
+  /** Of its row, when that became due. */
+  readonly offset: number
+  /** True: its receiver has put it off. */
+  readonly isRepeat: boolean
+}
+/** The links of one family that are due. `below`: what the last response has said of the descendants of one. */
+type Due = { count: number; below: Left | null }
+
+export type OutboxParts = {
+  readonly carry: Carry
+  /** Called after each request. */
+  readonly moved: () => void
+}
 
 /**
  * Tells one queue of the links, or of the reports, that are meant for it. One request is under way, and only about committed rows.
@@ -38,23 +55,26 @@ export class Outbox {
   readonly routine: Routine
   /** Why its queue does not take what is due; null: it does. */
   error: string | null = null
+  #isStuck = false
   readonly #store: Store
-  readonly #carry: Carry
+  readonly #parts: OutboxParts
   readonly #about: Outgoing['about']
   readonly #queue: string
-  /** By the first halves of the ids of their rows, in the order of their numbers. */
+  /** By the first halves of the ids of their rows, in the order in which they are sent. */
   readonly #due = new Map<number, Entry>()
-  #entries = 0
-  #waiters: { readonly number: number; readonly resolve: () => void }[] = []
+  readonly #families = new Map<number, Due>()
+  #repeats = 0
+  /** The requests in a row that have settled nothing. */
+  #inVain = 0
   #sequence = 0
   /** Since when its queue has not existed; null: it does. */
   #missingSince: number | null = null
   /** The session that the receiver had when this node was proved to lead. Undefined: that is still to be asked. */
   #replaces: string | undefined
 
-  constructor(store: Store, carry: Carry, about: Outgoing['about'], queue: string) {
+  constructor(store: Store, parts: OutboxParts, about: Outgoing['about'], queue: string) {
     this.#store = store
-    this.#carry = carry
+    this.#parts = parts
     this.#about = about
     this.#queue = queue
     this.routine = store.routine(store.broker.clock, () => this.#sendAll())
@@ -64,9 +84,13 @@ export class Outbox {
     return this.#due.size
   }
 
+  get isQueueMissing(): boolean {
+    return this.#missingSince !== null
+  }
+
   /** True: it has only reports for parents whose queue is deleted, so no job waits for it. */
   get isOrphaned(): boolean {
-    return this.#about === 'reports' && this.#missingSince !== null
+    return this.#about === 'reports' && this.isQueueMissing
   }
 
   has(high: number): boolean {
@@ -74,32 +98,65 @@ export class Outbox {
   }
 
   add(high: number, withJobs: boolean): void {
-    this.#due.delete(high)
-    this.#due.set(high, { number: ++this.#entries, withJobs })
+    const row = this.#store.table.withHighHalf(high)
+    const family = row?.list === 'links' ? familyOf(row) : 0
+    this.#set(high, { withJobs, family, offset: row?.offset ?? 0, isRepeat: false })
   }
 
-  /** Resolves when all that is due now has had a response, or cannot be sent. */
-  flushed(): Promise<void> | undefined {
-    if (this.#due.size === 0 || this.error !== null) return undefined
-    return new Promise(resolve => this.#waiters.push({ number: this.#entries, resolve }))
+  #set(high: number, entry: Entry): void {
+    const due = this.#families.getOrInsertComputed(entry.family, () => ({ count: 0, below: null }))
+    due.count += 1
+    this.#delete(high)
+    this.#due.set(high, entry)
+    this.#repeats += Number(entry.isRepeat)
+  }
+
+  #delete(high: number): void {
+    const entry = this.#due.get(high)
+    if (entry === undefined) return
+    this.#due.delete(high)
+    this.#repeats -= Number(entry.isRepeat)
+    if (--this.#families.get(entry.family)!.count === 0) this.#families.delete(entry.family)
+  }
+
+  /** Those with links that are due. */
+  get families(): Iterable<number> {
+    return this.#families.keys()
+  }
+
+  leftOf(family: number): Left | null {
+    const due = this.#families.get(family)
+    return due === undefined ? null : together(this.#left(due.count), due.below)
+  }
+
+  leftAmong(highs: readonly number[]): Left | null {
+    const count = highs.reduce((sum, high) => sum + Number(this.#due.has(high)), 0)
+    return count === 0 ? null : this.#left(count)
+  }
+
+  #left(count: number): Left {
+    if (this.error === null) return { count }
+    return {
+      count,
+      fault: `the queue ${this.#queue} does not take it (${this.error})`,
+      isStuck: this.#isStuck,
+    }
+  }
+
+  /** Yields the rows that were due before the log had this offset. */
+  *before(offset: number): Generator<number> {
+    for (const [high, entry] of this.#due) if (entry.offset < offset) yield high
   }
 
   stop(): void {
     this.#due.clear()
-    this.#tellWaiters()
-  }
-
-  #tellWaiters(): void {
-    const first = this.error === null ? this.#due.values().next().value?.number : undefined
-    const isDone = ({ number }: { readonly number: number }): boolean => first === undefined || number < first
-    for (const waiter of this.#waiters) if (isDone(waiter)) waiter.resolve()
-    this.#waiters = this.#waiters.filter(waiter => !isDone(waiter))
+    this.#families.clear()
   }
 
   async #sendAll(): Promise<number> {
     while (this.#due.size > 0 && this.#store.schedule.isOurs) {
       const pauseMs = await this.#sendSome()
-      this.#tellWaiters()
+      this.#parts.moved()
       if (pauseMs > 0) return pauseMs
     }
     return Number.POSITIVE_INFINITY
@@ -119,7 +176,7 @@ export class Outbox {
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
     await store.caughtUp()
-    const response = await this.#carry(schedule, {
+    const response = await this.#parts.carry(schedule, {
       from,
       about: this.#about,
       session: eraOf(await store.counters()),
@@ -127,7 +184,7 @@ export class Outbox {
       sequence: ++this.#sequence,
       items: all.map(({ item }) => item),
     })
-    if (response === UNKNOWN) return this.#failed(`${schedule.name} has no leader that is ready`)
+    if (response === UNKNOWN) return this.#failed(`${schedule.name} has no leader that is ready`, false)
     const { session, results } = response
     if (results === null) {
       // A deposed leader cannot prove this, and so never takes the session back from its successor.
@@ -138,9 +195,11 @@ export class Outbox {
     await this.#settle(all, results)
     const full = results.find(result => typeof result === 'object' && 'full' in result)
     this.error = full?.full ?? null
-    if (results.some(result => result !== 'later' && !(typeof result === 'object' && 'full' in result)))
-      return 0
-    return full === undefined ? RETRY_MS.soon : RETRY_MS.usual
+    this.#isStuck = true
+    this.#inVain = results.every(isPutOff) ? this.#inVain + 1 : 0
+    if (this.#inVain > 0 && full !== undefined) return RETRY_MS.max
+    // What waits for other queues must not hold up new rows behind it.
+    return this.#inVain === 0 || this.#due.size > this.#repeats ? 0 : backoffMs(RETRY_MS, this.#inVain - 1)
   }
 
   async #waitForQueue(): Promise<number> {
@@ -156,9 +215,10 @@ export class Outbox {
     return this.#failed('there is no such queue')
   }
 
-  #failed(error: string): number {
+  #failed(error: string, isStuck = true): number {
     this.error = error
-    return RETRY_MS.usual
+    this.#isStuck = isStuck
+    return RETRY_MS.max
   }
 
   /** A large item goes alone. */
@@ -166,14 +226,14 @@ export class Outbox {
     const store = this.#store
     const all: Sent[] = []
     let bytes = 0
-    for (const [high, entry] of [...this.#due.entries().take(ITEMS_MAX)]) {
+    for (const [high, entry] of [...this.#due.entries().take(store.steps.items)]) {
       if (bytes >= BYTES_USUAL) break
       const row = store.table.withHighHalf(high)
       const item = row && (await store.read(reader => this.#itemAt(reader, row, entry)))
       // Its large texts are read apart, and may be those of a later version.
       if (store.table.withHighHalf(high)?.offset !== row?.offset) break
       if (item === undefined) {
-        if (this.#due.get(high) === entry) this.#due.delete(high)
+        if (this.#due.get(high) === entry) this.#delete(high)
         continue
       }
       const own = JSON.stringify(item).length
@@ -198,12 +258,14 @@ export class Outbox {
     const store = this.#store
     const isLatest = ({ high, entry }: Sent): boolean => this.#due.get(high) === entry
     const again = new Map<Sent, boolean>()
+    const belows = new Map<number, Left | null>()
     const answered: (readonly [Sent, FlowResult])[] = []
     for (const [i, sent] of all.entries()) {
       const result = results[i]!
-      if (result === 'later' || (typeof result === 'object' && 'full' in result))
-        again.set(sent, sent.entry.withJobs)
+      const below = typeof result === 'object' && 'below' in result ? result.below : null
+      if (isPutOff(result)) again.set(sent, sent.entry.withJobs && below === null)
       else answered.push([sent, result])
+      belows.set(sent.entry.family, together(belows.get(sent.entry.family) ?? null, below))
     }
     // It joins no other work, so the table has every change of its rows.
     await store.writeEach(answered, (transaction, [sent, result]) => {
@@ -217,7 +279,17 @@ export class Outbox {
       else if (afterResponse(transaction, stored, sent.item, result) === 'needsJobs') again.set(sent, true)
     })
     for (const sent of all)
-      if (isLatest(sent) && again.has(sent)) this.add(sent.high, again.get(sent)!)
-      else if (isLatest(sent)) this.#due.delete(sent.high)
+      if (isLatest(sent) && again.has(sent)) {
+        const withJobs = again.get(sent)!
+        this.#set(sent.high, { ...sent.entry, withJobs, isRepeat: sent.entry.withJobs || !withJobs })
+      } else if (isLatest(sent)) this.#delete(sent.high)
+    for (const [family, below] of belows) {
+      const due = this.#families.get(family)
+      if (due !== undefined) due.below = below
+    }
   }
+}
+
+function isPutOff(result: FlowResult): boolean {
+  return result === 'later' || (typeof result === 'object' && ('full' in result || 'below' in result))
 }

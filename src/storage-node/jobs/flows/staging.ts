@@ -16,6 +16,7 @@ import {
   type NewParent,
   newRowsOf,
   type Staged,
+  withoutReplaced,
 } from '../store/changes/children.ts'
 import type { StoredLink } from '../store/changes/flow-rows.ts'
 import {
@@ -27,6 +28,7 @@ import {
   putPart,
 } from '../store/changes/flow-rows.ts'
 import type { ChangeRequest } from '../store/changes/requests.ts'
+import { jobOf } from '../store/find-job.ts'
 import type { Store } from '../store/store.ts'
 import type { Transaction } from '../store/transaction.ts'
 
@@ -95,8 +97,10 @@ export class Staging {
       const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
       if (rows > 0 && store.capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
       const parent = 'list' in found ? asParent(transaction, found, bullmqQueue) : found
-      const before = familyFor(transaction, parent)
-      const links = linksTo(transaction, parent, before, descendants)
+      const known = familyFor(transaction, parent)
+      const links = linksTo(transaction, parent, known, descendants)
+      // Without an open link, the parent might go on before it has the new one.
+      const before = parent.children === undefined ? known : withoutReplaced(transaction, known, links, true)
       const staged = {
         family: { ...before, next: before.next + links.length },
         from: before.next,
@@ -185,7 +189,7 @@ export function withStagedLinks<T>(
   const { id = '', descendants } = (add ?? attach ?? end)!
   const parent = (transaction: Transaction): NewParent | Status | undefined => {
     if (add !== undefined) return asNewParent(id.toWellFormed(), add)
-    const status = transaction.status(id.toWellFormed())
+    const status = jobOf(transaction, (attach ?? end)!)
     const { lock } = (attach ?? end)!
     return status && (lock === undefined || endRule(status, { token: lock }) === 'end') ? status : undefined
   }

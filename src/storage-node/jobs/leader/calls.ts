@@ -59,6 +59,10 @@ export const LEADER_CALLS = {
     present.tell(body, store.broker.clock.monotonic()),
   ),
 
+  awaitFlows: call(messages.awaitFlows, ({ flows }, { awaited }) => flows.pending.ask(awaited), {
+    slots: 'flowWait',
+  }),
+
   // Readers.
   read: call(messages.readTracked, ({ store }, { body }) => store.committed(() => read(store, body))),
   children: call(messages.readChildren, ({ store }, { body }) =>
@@ -119,9 +123,5 @@ export const LEADER_CALLS = {
     },
     { ...ONCE, slots: 'flowCarry' },
   ),
-  flushFlows: call(messages.flushFlows, ({ flows }) => flows.delivered().then(() => true), {
-    ...ONCE,
-    slots: 'flowFlush',
-  }),
   holdKeyCapacity: call(messages.holdKeyCapacity, ({ store }, asked) => holdCapacity(store, asked), ONCE),
 }

@@ -3,13 +3,15 @@
 import type { Changed } from '../../../shared/protocol/peers/leader-messages.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import type { Change, ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
+import type { AwaitedChange } from '../../../shared/protocol/rest/pending-schemas.ts'
 import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
+import type { PendingChanges } from '../flows/pending.ts'
 import { withStagedLinks } from '../flows/staging.ts'
 import { delayedRecordError } from '../migration/old-delayed.ts'
-import type { Family } from '../rules/family.ts'
 import { rowsBelow } from '../rules/flow-rows-needed.ts'
+import { awaitedSince, awaitedTogether } from '../store/changes/awaited.ts'
 import type { ChangeRequest } from '../store/changes/requests.ts'
 import { applyRequest, mayJoin } from '../store/changes/requests.ts'
 import { ALONE, type Store } from '../store/store.ts'
@@ -19,8 +21,8 @@ import type { JobLeader } from './job-leader.ts'
 
 type Asked = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
 
-/** `families`: set if other jobs of a flow have to hear of it. */
-type Made = { readonly changed: Changed; readonly families: readonly Family[] | undefined }
+/** `awaited`: what other jobs of flows have to hear of it; null: nothing, or it is the repeat of a request. */
+type Made = { readonly changed: Changed; readonly awaited: AwaitedChange | null }
 
 export async function changeJobs(
   leader: JobLeader,
@@ -39,10 +41,26 @@ export async function changeJobs(
   if (loading !== null) await loading
 
   const request = { body, faults, reach, by, capacity }
-  const { changed, families } = await store.committed(() => make(leader, request, { call, omitsHeaders }))
+  const made = await store.committed(() => make(leader, request, { call, omitsHeaders }))
+  const changed = isAboutFlows(made) ? await withPending(flows.pending, made) : made.changed
   for (const { duplicateOf } of changed.results) leader.duplicates += Number(duplicateOf !== undefined)
-  if (families !== undefined) await flows.delivered(families)
   return changes.some(({ unschedule }) => unschedule) ? withCancelErrors(store, changes, changed) : changed
+}
+
+function isAboutFlows({ changed, awaited }: Made): boolean {
+  return awaited !== null || changed.results.some(({ pending }) => pending !== undefined)
+}
+
+/** Waits a moment for the other queues. Only the results whose changes are not applied everywhere by then keep their `pending`. */
+async function withPending(all: PendingChanges, { changed, awaited }: Made): Promise<Changed> {
+  const stored = changed.results.flatMap(({ pending }) => pending?.awaited ?? [])
+  await all.wait(awaited ?? awaitedTogether(stored), true)
+  const results: ChangeResult[] = []
+  for (const { pending: before, ...result } of changed.results) {
+    const pending = before && (await all.pendingOf(before.awaited))
+    results.push(pending === undefined ? result : { ...result, pending })
+  }
+  return { results }
 }
 
 async function withCancelErrors(
@@ -65,14 +83,13 @@ async function make(
   const { body } = request
   const takeAt = body.changes.findIndex(({ take }) => take !== undefined)
   let taking: Promise<Taken> | undefined
-  let families: readonly Family[] | undefined
+  let awaited: AwaitedChange | null = null
   const work = async (transaction: OpenTransaction, part: ChangeRequest): Promise<Changed | typeof ALONE> => {
     const { effects } = transaction
     const since = effects.length
     const changed = await applyRequest(transaction, part)
     if (changed === ALONE) return ALONE
-    const own = effects.of('family', since)
-    if (own.length + effects.of('outgoing', since).length > 0) families = own
+    awaited = awaitedSince(effects, since)
     const result = changed.results[takeAt]
     if (result !== undefined && result.error === undefined)
       taking = dispatch.takeWith(transaction, { take: body.changes[takeAt]!.take!, ...asker })
@@ -85,13 +102,12 @@ async function make(
   for (const [i, { error }] of changed.results.entries())
     if (error !== undefined) dispatch.endDropped(({ lock }) => lock === body.changes[i]!.end?.lock)
   // The repeat of a request has the results of its first time, and adds nothing.
-  if (request.capacity !== undefined)
-    await request.capacity.settle(families === undefined ? [] : changed.results)
+  if (request.capacity !== undefined) await request.capacity.settle(awaited === null ? [] : changed.results)
   const taken = taking && (await taking)
   if (history.isTrimAsked) await history.trimAsAsked()
   return {
     changed: taken ? { ...changed, results: changed.results.with(takeAt, { taken }) } : changed,
-    families,
+    awaited,
   }
 }
 

@@ -35,7 +35,7 @@ export type JobLeaderParts = {
   readonly checksInvariants?: boolean | undefined
   readonly times: TimesByQueue
   readonly dispatch: Omit<DispatchParts, 'times' | 'freeCapacity'>
-  readonly flows: Pick<FlowsParts, 'carry' | 'flush' | 'askForCapacity'>
+  readonly flows: Pick<FlowsParts, 'carry' | 'askForCapacity'>
   /** Drops finished jobs of this node's queues until this one has capacity for so many rows, if that can be done. */
   readonly freeCapacity: (rows: number) => Promise<void>
 }
@@ -78,7 +78,7 @@ export class JobLeader implements RunTaker {
       times: this.#times,
     })
     this.flows = new Flows(store, parts.flows)
-    this.bulkChanges = new BulkChanges(store)
+    this.bulkChanges = new BulkChanges(store, this.flows.pending)
     this.lists = new Lists(store)
     this.migration = new Migration(store, parts)
     this.history = new JobHistory(store, () => this.flows.ordersDone(), this.migration)

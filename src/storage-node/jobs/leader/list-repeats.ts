@@ -4,9 +4,12 @@ import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
+import { schedulerJobId } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import { hashOf } from '../log/job-keys.ts'
 import { NotLeaderOrNotReady, unlessNotReady } from '../log/not-ready.ts'
 import { repeatNameIn } from '../log/own-records.ts'
 import type { ScheduleLeader } from '../log/schedule-leader.ts'
@@ -18,6 +21,8 @@ import { LISTED_BYTES } from '../store/reads/views.ts'
 import type { LedSchedule } from './led-schedule.ts'
 
 const RUNS_SHOWN = 3
+/** The position of a run has at most 15 digits. */
+const OFFSETS = 1e15
 
 type Request = RequestIn<typeof messages.listRepeats>
 type Listed = { readonly view: RepeatView; readonly hash: number; readonly bytes: number }
@@ -109,10 +114,18 @@ function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): Repeat
 }
 
 /** BullMQ's workers compute each further time by their own rules, so only the stored one is told. */
-function schedulerView({ id, next, fields }: FoundScheduler, { targetName }: ScheduleLeader): RepeatView {
+function schedulerView(
+  { id, next, fields, last = [] }: FoundScheduler,
+  { targetName }: ScheduleLeader,
+): RepeatView {
   const { name, pattern, tz, every, data = '{}' } = fields
   const everyMs = Math.round(Number(every))
   const hasInterval = Number.isSafeInteger(everyMs) && everyMs > 0
+  const lastRuns = last.map(at => ({
+    dueAt: Math.ceil(at),
+    partition: NO_PARTITION,
+    offset: hashOf('status', schedulerJobId(id, at))[0] % OFFSETS,
+  }))
   return {
     name: id,
     isBullmq: true,
@@ -123,8 +136,8 @@ function schedulerView({ id, next, fields }: FoundScheduler, { targetName }: Sch
     nextRuns: [Math.ceil(next)],
     queue: targetName,
     isPaused: false,
-    lastRun: null,
-    lastRuns: [],
+    lastRun: lastRuns[0] ?? null,
+    lastRuns,
     skipped: 0,
     skippedInARow: 0,
     job: { key: null, value: data, headers: name === undefined ? [] : [{ name: NAME_HEADER, value: name }] },

@@ -11,6 +11,7 @@ import type { ReadCaches } from '../log/single-records.ts'
 import type { StatusTable } from '../rules/table/status-table.ts'
 import { countEvictable } from '../store/history.ts'
 import { RecentRecords } from '../store/recent-records.ts'
+import type { StepLimits } from '../store/step-limits.ts'
 import { countRunnable } from '../workers/next-jobs.ts'
 import { LedSchedule, type LedScheduleParts } from './led-schedule.ts'
 
@@ -30,6 +31,7 @@ export type SchedulesParts = Wiring & {
     readonly jobBatchBytes: number
     readonly recordsPerIndex?: number
     readonly spareRows?: number
+    readonly steps?: StepLimits
     readonly checksInvariants?: boolean
   }
 }
@@ -132,6 +134,7 @@ export class Schedules {
           this.capacityOf(schedule),
         ),
       spareRows: budgets.spareRows,
+      steps: budgets.steps,
       checksInvariants: budgets.checksInvariants,
       recent: this.#recent,
       freeCapacity: rows => this.freeCapacity(schedule, rows),

@@ -75,6 +75,7 @@ export async function show(
         ? schedule.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
         : 0,
     skipping: led.repeating.skipping,
+    stopped: ofBullmq?.stopped ?? [],
     takenIds: schedule.statuses.table.countMarked('notes', MARKS.reservesId),
     isFull,
     delayedRecords: count,

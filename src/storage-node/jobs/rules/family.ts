@@ -20,9 +20,8 @@ export type Family = Readonly<Record<ChildState, number>> & {
   readonly era: string
   /** The index of its next link. */
   readonly next: number
-  /** Of the descendants that it was given, and the most levels of those. Its children may add others. */
+  /** Of the descendants that it was given. Its children may add others. */
   readonly queues: readonly string[]
-  readonly levels: number
   readonly waits: number
   /** The key of its own queue, if BullMQ's rules hold. */
   readonly bullmqQueue?: string | undefined
@@ -106,7 +105,6 @@ export function newFamily(number: number, era: string): Family {
     ignored: 0,
     failed: 0,
     queues: [],
-    levels: 0,
     waits: 0,
   }
 }
@@ -168,6 +166,11 @@ export function branchBelow(parent: Pick<Parent, 'branch' | 'token'> | undefined
 /** True if the second is the first, which has been added again by a retry or after a restore, or was restored to a time before this link. */
 export function isAddedAgain(before: Parent | undefined, { queue, id, branch }: Parent): boolean {
   return branch !== undefined && before?.branch === branch && before.queue === queue && before.id === id
+}
+
+/** True if the second is a later link of the same parent. Only one of BullMQ makes such a link to an id that it has had. */
+export function isSameParent(before: Parent | undefined, { queue, token }: Parent): boolean {
+  return before?.queue === queue && before.token.startsWith(token.slice(0, token.lastIndexOf('.') + 1))
 }
 
 /** True if a job with this id may become the child of a new link. */

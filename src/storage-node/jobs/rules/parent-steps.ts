@@ -22,11 +22,22 @@ export function blocked(status: Status, children: Family, moment: Moment): Step 
   return stepTo(next, [{ event: 'waiting-children', id: status.id, ...from }])
 }
 
-/** It goes ahead of the jobs that wait, or each new flow would come before those that are nearly done. */
+/** True if it waits for its children, and would wait for the time with which it was sent if it had none. */
+export function isDelayedParent({ list, starts, children }: Status, now: number): boolean {
+  const { delayMs = 0, deliverAt = now + delayMs } = children ?? {}
+  return list === 'blocked' && starts === 0 && deliverAt > now
+}
+
+/**
+ * It goes ahead of the jobs that wait, or each new flow would come before those that are nearly done. But the last to go first is the
+ * first to run. So under order by key it joins the jobs of its key, and parents begin in the order of their release.
+ */
 export function released(status: Status, moment: Moment): Step {
   const { delayMs = 0, deliverAt = moment.now + delayMs, ...children } = status.children!
   const dueAt = deliverAt > moment.now ? deliverAt : undefined
   const step = runAnew({ ...status, children }, dueAt, moment)
+  if (moment.rules.isOrdered && status.keyHash !== undefined)
+    return { ...step, status: { ...step.status, turn: moment.sequence } }
   return status.priority > 0 && isOfBullmq(children) ? step : first(step)
 }
 

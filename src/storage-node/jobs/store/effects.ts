@@ -1,6 +1,5 @@
 // What a transaction causes beside its records. The rooms of a leader carry that out once the records are appended.
 
-import type { Family } from '../rules/family.ts'
 import type { Status } from '../rules/status.ts'
 import type { Trim } from './history.ts'
 import type { ExpectedChild } from './keys/expected-children.ts'
@@ -36,8 +35,8 @@ export type EffectTypes = {
   outgoing: Outgoing
   /** One of those that has taken effect in the same transaction. */
   delivered: Outgoing
-  /** A family whose descendants are added or changed. */
-  family: Family
+  /** The number of a family whose descendants are added or changed. */
+  family: number
   expectedChild: ExpectedChild
 }
 

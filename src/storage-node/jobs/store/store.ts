@@ -21,6 +21,8 @@ import { Overlap } from './overlap.ts'
 import type { NoPromise, Operation } from './reader.ts'
 import { Reader } from './reader.ts'
 import type { RecentRecords } from './recent-records.ts'
+import type { StepLimits } from './step-limits.ts'
+import { USUAL_STEPS } from './step-limits.ts'
 import type { OpenTransaction, Written } from './transaction.ts'
 import { Transaction } from './transaction.ts'
 
@@ -37,6 +39,7 @@ export type StoreParts = {
   /** Counts the rows that are free when the workers of this node's queues have caught up. */
   readonly passingRows: () => number
   readonly spareRows?: number | undefined
+  readonly steps?: StepLimits | undefined
 }
 
 /** What the other rooms of a leader add to each transaction. */
@@ -84,6 +87,7 @@ export class Store {
   readonly passingRows: StoreParts['passingRows']
   /** The jobs for which others wait may pass the queue's limit by so many rows. */
   readonly spareRows: number
+  readonly steps: StepLimits
   /** The end of the log when this leader began. */
   readonly firstOffset: number
   readonly #parts: StoreParts
@@ -104,6 +108,7 @@ export class Store {
     this.capacity = parts.capacity
     this.passingRows = parts.passingRows
     this.spareRows = parts.spareRows ?? SPARE_ROWS
+    this.steps = parts.steps ?? USUAL_STEPS
     this.firstOffset = schedule.held.end
     this.#parts = parts
     this.#owner = parts.recent.newOwner()

@@ -54,6 +54,8 @@ export type StoredNote = {
   readonly sortKey: number | null
   /** Only in the reservation of an id: when its job was added. */
   readonly addedAt?: number
+  /** Only in that of a child, which a retry of its parent may add again. */
+  readonly runId?: string
 }
 
 /** `base`: the offset of the batch. */

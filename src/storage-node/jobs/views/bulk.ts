@@ -11,6 +11,7 @@ import type { BulkAction } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
 import { parsedJson } from '../../../shared/where/comparison.ts'
 import type { Stepped } from '../bulk/bulk-changes.ts'
 import { jobTestOf } from '../store/job-filter.ts'
@@ -39,6 +40,7 @@ export type BulkPage = {
   /** Events that are no jobs yet, and are skipped if they match. */
   readonly unread?: number
   readonly relatives: readonly Relatives[]
+  readonly pending?: Pending | undefined
   readonly next: string | null
 }
 
@@ -97,7 +99,7 @@ async function goOn(queue: QueueJobs, change: Change, from: Cursor, before: Bulk
     if (stepped.left === 0 || !change.isDryRun) cursor = { ...cursor, tally: stepped.tally }
   } while (stepped.left > 0 && clock.monotonic() < stopAt)
 
-  const { left, spared, idTaken, relatives } = stepped
+  const { left, spared, idTaken, relatives, pending } = stepped
   const counts = PHASES.map(
     phase =>
       [phase, (before.tally[phase] ?? 0) + (cursor.tally[phase] ?? 0) - (from.tally[phase] ?? 0)] as const,
@@ -108,7 +110,7 @@ async function goOn(queue: QueueJobs, change: Change, from: Cursor, before: Bulk
     left,
     relatives,
   }
-  return left > 0 ? { ...page, next: textOf(cursor) } : { ...page, spared, idTaken }
+  return left > 0 ? { ...page, next: textOf(cursor) } : { ...page, spared, idTaken, pending }
 }
 
 /** Without a filter the counts of a queue tell what a change would take. Only the flows need a look at the jobs, and get one step. */

@@ -2,8 +2,9 @@ import { isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { listRepeats } from '../../../shared/protocol/peers/schedule-messages.ts'
+import { schedulerJobId } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type { Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { FindJobQuery, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { RepeatList } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { runIdOfRun } from '../log/run-id.ts'
 import type { Position } from '../rules/attempt.ts'
@@ -32,10 +33,10 @@ export async function outcomesOf(
 
   async function outcomeAt(position: Position): Promise<Outcome> {
     const { partition, offset } = position
-    const runId = runs?.get(offset)
-    if (isRun(position) ? runId === undefined : cursor?.next[partition] === undefined) return NOT_KNOWN
+    const run = runs?.get(offset)
+    if (isRun(position) ? run === undefined : cursor?.next[partition] === undefined) return NOT_KNOWN
     if (!isRun(position) && offset >= cursor!.next[partition]!) return UNFINISHED
-    const [job] = await (isRun(position) ? queue.find({ runId: runId! }) : queue.findAt(position))
+    const [job] = await (isRun(position) ? queue.find(run!) : queue.findAt(position))
     if (job === undefined) return mayDropDead ? NOT_KNOWN : { outcome: 'done', reason: null }
     if (job.phase === 'dead') return { outcome: 'dead', reason: job.reason }
     return job.phase === 'completed' ? { outcome: 'done', reason: null } : UNFINISHED
@@ -50,16 +51,17 @@ export async function outcomesOf(
   return positions.map(position => ({ ...position, ...outcomes.get(position)! }))
 }
 
-/** Resolves with the run ids of the last runs of the repeating jobs, by the offsets of their positions. */
-async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, string>> {
-  const runs = new Map<number, string>()
+/** Resolves with the names of the last runs of the repeating jobs, by the offsets of their positions. */
+async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, FindJobQuery>> {
+  const runs = new Map<number, FindJobQuery>()
   for (let after: number | null = -1; after !== null;) {
     const page: RepeatList = await served(
       schedule,
       peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),
     )
-    for (const { name, lastRuns = [] } of page.repeats)
-      for (const { offset, dueAt } of lastRuns) runs.set(offset, runIdOfRun(name, dueAt))
+    for (const { name, isBullmq, lastRuns = [] } of page.repeats)
+      for (const { offset, dueAt } of lastRuns)
+        runs.set(offset, isBullmq ? { id: schedulerJobId(name, dueAt) } : { runId: runIdOfRun(name, dueAt) })
     after = page.next
   }
   return runs

@@ -10,7 +10,12 @@ import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.
 import { foundJobOf } from '../../../shared/protocol/rest/found-job.ts'
 import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type { FindJobQuery, FoundJob, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type {
+  ChangedJob,
+  FindJobQuery,
+  FoundJob,
+  WhichJob,
+} from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { anyStateOf, WAITING_CHILDREN } from '../../../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import type { CallName, LeaderRequest, LeaderResponse } from '../leader/leader-client.ts'
@@ -145,19 +150,20 @@ export class QueueJobs {
     )
   }
 
-  /** Retries or removes this very job. Resolves with whether that has changed it. `reach` left out: its children go on without it. */
-  async act({ status }: FoundJob, action: JobAction, reach?: Reach): Promise<boolean> {
+  /** Retries or removes this very job. `reach` left out: its children go on without it. */
+  async act({ status }: FoundJob, action: JobAction, reach?: Reach): Promise<Omit<ChangedJob, 'job'>> {
     const change = changeFor(status, action, reach !== undefined)
-    if (change === null) return false
+    if (change === null) return { isChanged: false }
     const body = { changes: [change], client: { id: this.access.jobs.leaders.newCall(), request: 1 } }
     const { results } = await this.ask(
       'change',
       { body, by: 'command', ...(Array.isArray(reach) && { reach }) },
       'COMMIT_TIMEOUT',
     )
-    const { error } = results[0]!
+    const { error, pending } = results[0]!
     // To look for its id again could find another job.
-    if (error === undefined || error.code === 'WRONG_JOB_STATE') return error === undefined
+    if (error === undefined || error.code === 'WRONG_JOB_STATE')
+      return { isChanged: error === undefined, ...(pending && { pending }) }
     throw errorOf(error)
   }
 }

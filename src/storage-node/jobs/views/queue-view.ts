@@ -113,6 +113,7 @@ export async function leaderFactsOf({ access: { broker }, name }: QueueJobs): Pr
     nextRunAt: nextRunAt < 0 ? null : nextRunAt,
     paused,
     skipping: [...shown.skipping],
+    ...(shown.stopped.length > 0 && { stopped: [...shown.stopped] }),
     takenIds,
     isFull,
   }

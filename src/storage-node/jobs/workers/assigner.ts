@@ -4,6 +4,7 @@ import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-header
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf, RawContent } from '../../../shared/protocol/rest/record-line.ts'
+import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
 import type { Take, Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../attempts/job-times.ts'
 import { type HeldSuspects, roomFor, together } from '../../attempts/suspects.ts'
@@ -16,6 +17,7 @@ import { givenIdOf } from '../rules/names.ts'
 import { isFailedByChild } from '../rules/parent-steps.ts'
 import { isRunnable, type Status } from '../rules/status.ts'
 import { renew } from '../store/changes/end-attempt.ts'
+import { addNextRun } from '../store/changes/next-run.ts'
 import { enterWindow, hasWindow } from '../store/changes/rate-window.ts'
 import { carryOut } from '../store/changes/steps.ts'
 import { jobHeadersOf } from '../store/job-record.ts'
@@ -271,7 +273,7 @@ export class Assigner {
     const isFirst = taken.jobs.length === 0
     if (isFirst && !this.#waiting.has(asker) && !this.#fresh.has(asker)) return 'refused'
     const isWindowed = take.window !== undefined && hasWindow(store, take.window)
-    const { heldMs, windowEnd } = isWindowed ? enterWindow(transaction, take.window!) : NO_ENTRY
+    const { heldMs, windowEnd } = isWindowed ? enterWindow(transaction, take.window!, status) : NO_ENTRY
     const locked = heldMs === undefined ? this.#lock(transaction, status, take, windowEnd) : null
 
     // From here on nobody can dismiss the request, or its locks would have no owner.
@@ -290,13 +292,15 @@ export class Assigner {
   #lock(
     transaction: Transaction,
     status: Status,
-    { worker, request, lockMs }: Take,
+    { worker, request, lockMs, window }: Take,
     windowEnd: number | undefined,
   ): Status {
     const { store, now } = transaction
+    // A worker of BullMQ adds the next job itself, by its own rules.
+    const job = window === undefined && status.fields?.[NEXT_RUN] ? addNextRun(transaction, status) : status
     transaction.direct = afterBegin(store.rules, transaction.direct, now)
     this.#lastLock = Math.max(this.#lastLock + 1, now * LOCKS_PER_MS)
-    return carryOut(transaction, status, {
+    return carryOut(transaction, job, {
       type: 'lock',
       worker,
       request,

@@ -23,7 +23,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
   const phases = phasesToChange(action, body.state)
   const open = action === 'purge' && jobTestOf(filter) === null ? openToPurge : openToChangeMany
   const queue = open(context, call, phases)
-  const { tally, spared, left, unread, relatives, idTaken, next } = await changeMany(
+  const { tally, spared, left, unread, relatives, idTaken, pending, next } = await changeMany(
     queue,
     { action, phases, filter, isDryRun },
     after,
@@ -42,6 +42,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     ...(unread !== undefined && { unread }),
     ...(idTaken > 0 && { staysDead: { idTaken } }),
     ...(action === 'retry' && spared > 0 && { spared: 0, cancelled: spared }),
+    ...(pending && { pending }),
     next,
   }
 })

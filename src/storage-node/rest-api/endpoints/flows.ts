@@ -64,7 +64,11 @@ export const handleCancelFlow = storageEndpoint(routes.cancelFlowAtStorage, asyn
   const { status } = await jobs.findOne({ ...name, first: call.body.first === true })
   const body = { changes: [{ cancel: { id: status.id, runId: status.runId! } }] }
   const changed = await jobs.ask('change', { body, ...(Array.isArray(reach) && { reach }) }, 'COMMIT_TIMEOUT')
-  const { error, count } = changed.results[0]!
+  const { error, count, pending } = changed.results[0]!
   if (error !== undefined) throw errorOf(error)
-  return { isChanged: count! > 0 }
+  return { isChanged: count! > 0, ...(pending && { pending }) }
 })
+
+export const handleAwaitFlow = storageEndpoint(routes.awaitFlowAtStorage, (context, call) =>
+  new QueueJobs(context, groupIn(call)).ask('awaitFlows', call.body),
+)

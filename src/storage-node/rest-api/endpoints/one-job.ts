@@ -50,6 +50,6 @@ async function act(
   const job = await queue.findOne(body)
   if (job.phase === 'scheduled' || job.phase === 'completed')
     requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(queue.name))])
-  const isChanged = await queue.act(job, action, job.status.children && reachOf(context, caller))
-  return { job: visibleJob(context, caller, queue, job), isChanged }
+  const changed = await queue.act(job, action, job.status.children && reachOf(context, caller))
+  return { job: visibleJob(context, caller, queue, job), ...changed }
 }

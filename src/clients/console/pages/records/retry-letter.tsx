@@ -10,6 +10,7 @@ import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
 import { useRights } from '../../api/use-read.ts'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
+import { onceApplied } from '../queues/jobs/await-flow.ts'
 
 type Letter = { readonly queue: string; readonly runId: string }
 
@@ -30,7 +31,10 @@ export function RetryLetter({ letter: { queue, ...body } }: { readonly letter: L
   const [outcome, setOutcome] = useState('')
   const mayRetry = useRights({ group: queue })?.group.includes('READ') === true
   const run = async (): Promise<void> => {
-    const { job, isChanged } = await write(routes.retryJob, { ...ofGroup(queue), body })
+    const { job, isChanged } = await onceApplied(
+      queue,
+      await write(routes.retryJob, { ...ofGroup(queue), body }),
+    )
     setOutcome(
       isChanged ? 'The job is available again.' : `The job is ${job.phase}, so there is nothing to retry.`,
     )

@@ -3,6 +3,7 @@
 import { counted } from '../../../base/counted.ts'
 import { sumOfPurged } from '../bulk-counts.ts'
 import type { ChangedJobs, ChangeJobsBody, FlowsTouched, Purged } from '../bulk-schemas.ts'
+import type { Pending } from '../pending-schemas.ts'
 
 export type Change = Omit<ChangeJobsBody, 'after'>
 
@@ -17,6 +18,8 @@ export type ChangeSums = {
   readonly flows?: FlowsTouched | undefined
   /** Dead jobs that stay so, since other jobs have reserved their ids. */
   readonly idTaken: number
+  /** What parents and children in other queues have yet to hear. */
+  readonly pending?: Pending | undefined
 }
 
 export const NOTHING_CHANGED: ChangeSums = {
@@ -54,6 +57,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
     unread: Math.max(sums.unread, page.unread ?? 0),
     left: page.left ?? 0,
     flows: page.flows ?? sums.flows,
+    ...(page.pending && { pending: page.pending }),
     idTaken: sums.idTaken + ('idTaken' in page ? page.idTaken : (page.staysDead?.idTaken ?? 0)),
   }
 }

@@ -1,3 +1,5 @@
+import { scheduleNameOf } from '../../../base/schedule-name.ts'
+import { onGroup, onTopic } from '../../../security/acl.ts'
 import { needsOfKind, onStatuses } from '../change-needs.ts'
 import {
   CancelFlowBody,
@@ -10,6 +12,7 @@ import {
 import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { nameOf, rights, textIn } from '../needs.ts'
+import { AwaitedFlow, AwaitFlowBody } from '../pending-schemas.ts'
 import { relayed, storageRoute } from '../route.ts'
 
 export const readChildren = storageRoute({
@@ -69,3 +72,27 @@ export const cancelFlowAtStorage = storageRoute({
   },
 })
 export const cancelFlow = relayed(cancelFlowAtStorage)
+
+export const awaitFlowAtStorage = storageRoute({
+  name: 'awaitFlow',
+  method: 'POST',
+  path: '/queues/:groupId/flow/wait',
+  needs: rights(({ params, query }, access) => {
+    const queue = nameOf(params.groupId, query)
+    const ofWorkers = onGroup('DESCRIBE', queue)
+    return [access.isGranted(ofWorkers) ? ofWorkers : onTopic('DESCRIBE', scheduleNameOf(queue))]
+  }),
+  nameInQuery: 'groupId',
+  audit: 'use',
+  isIdempotent: true,
+  schema: {
+    summary: 'Waits for a second at most until all queues of a flow have applied a change.',
+    description:
+      "Give the `awaited` of the last `pending`, for as long as a response has one. Without it, it waits for all changes that the queue has stored so far. It needs DESCRIBE on the queue's group or on its schedule.",
+    params: QueueParams,
+    querystring: NameQuery,
+    body: AwaitFlowBody,
+    response: { 200: AwaitedFlow },
+  },
+})
+export const awaitFlow = relayed(awaitFlowAtStorage)

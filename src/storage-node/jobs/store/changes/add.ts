@@ -104,11 +104,17 @@ export function add(
   if (job.id === undefined) while (transaction.status(id) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : transaction.status(id)
   const predecessor = known !== undefined && !isReplaced(known, job) ? known : undefined
-  if (predecessor !== undefined && !(parent === undefined && isDebounced(job)))
+  if (predecessor !== undefined && !(parent === undefined && isDebounced(job))) {
+    // Its sender may repeat a flow that has not reached all its queues.
+    if (descendants !== undefined && predecessor.children !== undefined)
+      transaction.effects.add('family', predecessor.children.number)
     return duplicate(transaction, id, job)
+  }
   const isUnique = reserves !== undefined && reserves !== 'no'
   const heeded = isUnique ? reservationOf(id) : job.unless?.note
-  const holder = heeded === undefined ? undefined : transaction.note(heeded)
+  const note = heeded === undefined ? undefined : transaction.note(heeded)
+  const isOwn = parent !== undefined && note?.runId !== undefined && note.runId === job.past?.runId
+  const holder = isOwn ? undefined : note
   if (isUnique ? isTaken(transaction, id, holder) : holder !== undefined)
     return duplicate(transaction, id, job, isUnique && holder ? { ...holder, value: id } : holder)
 
@@ -189,7 +195,7 @@ export function add(
       stored,
       reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
     )
-  return { id }
+  return children === undefined ? { id } : { id, runId: runIdOfJob(stored) }
 }
 
 /** True for a delayed send without `unique`. The job that has its id may have read what this one is sent for, so it is no duplicate. */

@@ -1,14 +1,15 @@
 // What clients can do with jobs. Each change is judged before any of it is done.
 
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import type { Soon } from '../../../../shared/base/soon.ts'
 import type { Change, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import { NEXT_RUN, STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
 import { partRecord } from '../../log/job-keys.ts'
 import { childCount } from '../../rules/family.ts'
 import { logAfter, shownLineCount } from '../../rules/job-log.ts'
 import { partsIdOf } from '../../rules/names.ts'
 import { hasLostChildren } from '../../rules/parent-steps.ts'
-import { endRule, type Status, stateOf } from '../../rules/status.ts'
+import { endRule, isFinished, type Status, stateOf } from '../../rules/status.ts'
 import { jobOf } from '../find-job.ts'
 import type { StoredLine } from '../reads/views.ts'
 import type { OpenTransaction } from '../transaction.ts'
@@ -194,6 +195,11 @@ export function remove(
 ): ChangeResult {
   if (status.list === 'active' && evenIfActive !== true)
     return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
+  if (by !== undefined && status.fields?.[NEXT_RUN] && !isFinished(status))
+    return refusal(
+      'INVALID_REQUEST',
+      `the job ${JSON.stringify(status.id)} is the next run of a job scheduler, which would end without it. To remove both: ${commandLine('cron delete', [transaction.store.queue, status.fields.scheduler ?? 'NAME'])}`,
+    )
   const hasOrder = takesAll && status.children !== undefined
   const error = hasOrder ? reachError(status.id, status.children?.queues, reach) : null
   if (error !== null) return error

@@ -1,7 +1,7 @@
 // Gives a job children, and takes them away.
 
 import { commandLine } from '../../../../shared/base/command-line.ts'
-import { FLOW_LIMITS, levelsOf, tooManyQueues } from '../../../../shared/protocol/rest/flow-limits.ts'
+import { FLOW_LIMITS, tooManyQueues } from '../../../../shared/protocol/rest/flow-limits.ts'
 import type {
   ChangeError,
   ChangeOf,
@@ -10,7 +10,14 @@ import type {
 import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { hashOf } from '../../log/job-keys.ts'
-import { branchBelow, childCount, type Family, newFamily } from '../../rules/family.ts'
+import {
+  branchBelow,
+  childCount,
+  type Family,
+  familyAfter,
+  isOfBullmq,
+  newFamily,
+} from '../../rules/family.ts'
 import { mayWaitForCapacity, rowsBelow } from '../../rules/flow-rows-needed.ts'
 import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isCancelled, type Status } from '../../rules/status.ts'
@@ -25,7 +32,7 @@ import type { Transaction } from '../transaction.ts'
 import { withRunId } from './child-run-id.ts'
 import type { StoredLink } from './flow-rows.ts'
 import { dropLink, giveOrder, linkName, queueHashOf, report, sendLink } from './flow-rows.ts'
-import { byClusterClock, carryOut, isRefusal, refusal } from './steps.ts'
+import { byClusterClock, carryOut, isRefusal, refusal, wrongState } from './steps.ts'
 import { isAwaited } from './tell-parent.ts'
 
 /** The queues that an order names at most. */
@@ -98,7 +105,13 @@ export function linksTo(
       return { ...job, ...(deliverAt !== undefined && { deliverAt }) }
     })
     const { queue, id, bullmqQueue, ifFailed = 'failParent', key = parent.key } = jobs[0]!
-    const child = withRunId(jobs[0]!, transaction.store.queue, parent.runId ?? `${era}.${number}`)
+    const above = parent.runId ?? `${era}.${number}`
+    // A parent of BullMQ may have several children with one id, one after the other.
+    const child = withRunId(
+      jobs[0]!,
+      transaction.store.queue,
+      bullmqQueue === undefined || next === 0 ? above : `${above} ${next}`,
+    )
     return {
       queue,
       id: id.toWellFormed(),
@@ -147,6 +160,35 @@ export function makeWayFor(transaction: Transaction, link: StoredLink): boolean 
   return true
 }
 
+/**
+ * On Redis an id is free once its job is gone, also among the children of one parent. So such a child gets a new link, unless its sender
+ * has seen the job of the old one. Its own leader then finds whether that is there after all. Returns the link that has to give way.
+ */
+function replacedBy(transaction: Transaction, link: StoredLink): StoredLink | undefined {
+  const name = linkName(link)
+  if (!isOfBullmq(link) || transaction.hasChanged('link', name)) return undefined
+  const known = transaction.row<StoredLink>('link', name)
+  const isChild = known !== undefined && !isUnborn(transaction.store.table, known.family, known.index)
+  return isChild && known.token !== link.jobs![0]!.adopts?.link ? known : undefined
+}
+
+/** Drops the old links that new children replace, and returns the parent's family without them. */
+export function withoutReplaced(
+  transaction: Transaction,
+  before: Family,
+  links: readonly StoredLink[],
+  keepsOpen = false,
+): Family {
+  let family = before
+  for (const link of links) {
+    const known = replacedBy(transaction, link)
+    if (known === undefined || (keepsOpen && known.state === 'open')) continue
+    dropLink(transaction, known)
+    family = familyAfter(family, known, null)
+  }
+  return family
+}
+
 /** Counts the rows that a job takes at once with these descendants. A handler that runs again adds children which it has already. */
 export function newRowsOf(
   store: Store,
@@ -190,6 +232,8 @@ export function withMoreChildren(
   { descendants, bullmqQueue }: Pick<ChangeOf<'attach'>, 'descendants' | 'bullmqQueue'>,
   context: ChangeContext,
 ): Status | ChangeResult {
+  if (isCancelled(status))
+    return wrongState(status, 'WRONG_JOB_STATE', 'and takes no children: its flow is cancelled')
   const parent = asParent(transaction, status, bullmqQueue)
   const error =
     childrenCapError(transaction, parent.key, descendants) ??
@@ -231,19 +275,18 @@ export function withDescendants(
   all: readonly Descendant[],
   staged: Staged | undefined,
 ): Family {
-  const before = parent.children ?? staged?.family ?? familyFor(transaction, parent)
-  const queues = [...new Set([...before.queues, ...all.map(({ queue }) => queue)])]
-  const links = staged === undefined ? linksTo(transaction, parent, before, all) : []
+  const known = parent.children ?? staged?.family ?? familyFor(transaction, parent)
+  const queues = [...new Set([...known.queues, ...all.map(({ queue }) => queue)])]
+  const links = staged === undefined ? linksTo(transaction, parent, known, all) : []
+  const before = parent.children === undefined ? known : withoutReplaced(transaction, known, links)
   let count = staged === undefined ? 0 : adopt(transaction, staged, queues)
   for (const link of links)
     if (makeWayFor(transaction, link)) {
       sendLink(transaction, link, true)
       count += 1
     }
-  const levels = Math.max(before.levels, levelsOf(all))
-  const family = { ...before, next: before.next + links.length, open: before.open + count, queues, levels }
-  transaction.effects.add('family', family)
-  return family
+  transaction.effects.add('family', before.number)
+  return { ...before, next: before.next + links.length, open: before.open + count, queues }
 }
 
 /** Returns the number of the links. It reads a list of the table. */

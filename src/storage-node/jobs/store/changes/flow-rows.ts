@@ -21,6 +21,8 @@ export type StoredLink = Link &
     readonly jobs?: readonly Descendant[] | undefined
     readonly jobParts?: number | undefined
     readonly reach?: readonly string[] | undefined
+    /** Of its order. */
+    readonly serial?: number | undefined
   }
 
 export type StoredReport = Report &
@@ -37,6 +39,8 @@ export type StoredOrder = {
   readonly family: number
   readonly parentId: string
   readonly from: number
+  /** No other order has it. Releases before 0.9 leave it out. */
+  readonly serial?: number | undefined
   /** The queues that it may reach. Left out: all. */
   readonly reach?: readonly string[] | undefined
 }
@@ -186,11 +190,27 @@ export function giveOrder(
   type: StoredOrder['type'],
   reach?: readonly string[],
 ): void {
-  const order = { type, family: children!.number, parentId, from: 0, reach }
+  const family = children!.number
+  const order = { type, family, parentId, from: 0, reach, serial: transaction.count('lastTurn') }
   transaction.setRow('order', orderName(order), order, {
     list: 'orders',
     sortKey: 0,
-    turn: turnOf(transaction.count('lastTurn')),
+    turn: turnOf(order.serial),
+    keyHash: family,
   })
-  if (type !== 'release') transaction.effects.add('family', children!)
+  if (type === 'release') return
+  if (transaction.note(unreachedName(family)) !== undefined) transaction.setNote(unreachedName(family), null)
+  transaction.effects.add('family', family)
+}
+
+/** The notes about an order outlast any wait for it. */
+const ORDER_NOTE_MS = 86_400_000
+
+export function putOrderNote(transaction: OpenTransaction, name: string, value: string): void {
+  transaction.setNote(name, { name, value, expiresAt: transaction.now + ORDER_NOTE_MS, sortKey: null })
+}
+
+/** This note has a queue with descendants that the last order for a family was not allowed to reach. */
+export function unreachedName(family: number): string {
+  return `dmq unreached ${family}`
 }

@@ -1,5 +1,6 @@
 import { WINDOW_NOTES } from '../../../../shared/protocol/rest/status-limits.ts'
 import type { RateWindow } from '../../../../shared/protocol/rest/take-schemas.ts'
+import type { Status } from '../../rules/status.ts'
 import type { Store } from '../store.ts'
 import type { StoredNote, Transaction } from '../transaction.ts'
 
@@ -10,8 +11,8 @@ export function hasWindow(store: Store, given: RateWindow): boolean {
   return given.max !== undefined || store.rowOf('note', WINDOW_NOTES.rule) !== undefined
 }
 
-/** Counts a job that begins. */
-export function enterWindow(transaction: Transaction, given: RateWindow): Entry {
+/** Counts a job that begins. As on Redis, a parent that only has to fail waits for the window, and is not counted. */
+export function enterWindow(transaction: Transaction, given: RateWindow, { children }: Status): Entry {
   const { now, store } = transaction
   const rule = store.rowOf('note', WINDOW_NOTES.rule) && transaction.note(WINDOW_NOTES.rule)
   const { max, ms = 0 } = rule === undefined ? given : ruleIn(rule.value)
@@ -19,6 +20,7 @@ export function enterWindow(transaction: Transaction, given: RateWindow): Entry 
   const open = transaction.note(WINDOW_NOTES.count)
   const count = Number(open?.value) || 0
   const expiresAt = open?.expiresAt ?? now + ms
+  if (count < max && children?.failure !== undefined) return {}
   if (count + 1 >= max) store.lastFullWindow = { max, ms, end: expiresAt }
   if (count >= max) return { heldMs: Math.max(1, Math.ceil(expiresAt - now)) }
   for (const name of count + 1 < max ? [WINDOW_NOTES.count] : [WINDOW_NOTES.count, WINDOW_NOTES.full])

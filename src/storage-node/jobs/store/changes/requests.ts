@@ -14,6 +14,7 @@ import { requestOf, turnOf } from '../../rules/table/turn.ts'
 import { capacityCheck, withoutLimit } from '../capacity.ts'
 import { ALONE, type Store } from '../store.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
+import { awaitedSince, isRemoval } from './awaited.ts'
 import { apply } from './changes.ts'
 import type { ChangeContext } from './children.ts'
 import { refusal } from './steps.ts'
@@ -177,7 +178,14 @@ function applyNext(
       ? context
       : { ...context, keyError: capacity?.faults[index], staged: index === 0 ? staged : undefined }
 
+  const since = transaction.effects.length
   return after(refused === undefined ? apply(transaction, change, own) : { error: refused }, result => {
+    // It is stored with the result, so that a repeat of the request waits too. The end of an attempt is whole once it is committed.
+    const awaited = change.end === undefined ? awaitedSince(transaction.effects, since) : null
+    if (awaited !== null) {
+      result.pending = { awaited: { ...awaited, removes: isRemoval(change) }, count: 1 }
+      transaction.reserve(JSON.stringify(result).length)
+    }
     if (key != null && refused === undefined && LACKS_CAPACITY.has(result.error?.code)) result.endsKey = true
     transaction.reserve(RESULT_BYTES + 6 * ((result.id?.length ?? 0) + (result.error?.message.length ?? 0)))
     return result

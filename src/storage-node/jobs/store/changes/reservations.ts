@@ -11,11 +11,18 @@ import type { OpenTransaction, StoredNote, Transaction } from '../transaction.ts
  * the note has no end and goes with the job, but it takes its room already: a job that becomes due cannot be refused.
  */
 export function reserve(transaction: Transaction, status: Status): Status {
-  const { id, reservesMs, dueAt, addedAt } = status
+  const { id, reservesMs, dueAt, addedAt, parent, runId } = status
   if (reservesMs === undefined) return status
   const name = reservationOf(id)
   const expiresAt = dueAt === undefined ? transaction.now + reservesMs : null
-  transaction.setNote(name, { name, value: id, expiresAt, sortKey: null, addedAt })
+  transaction.setNote(name, {
+    name,
+    value: id,
+    expiresAt,
+    sortKey: null,
+    addedAt,
+    ...(parent && runId && { runId }),
+  })
   return dueAt === undefined
     ? { ...status, note: undefined, reservesMs: undefined }
     : { ...status, note: name }

@@ -5,6 +5,7 @@ import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-s
 import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
 import { reservationOf } from '../../log/id-holders.ts'
 import { unlessNotReady } from '../../log/not-ready.ts'
+import { isDelayedParent } from '../../rules/parent-steps.ts'
 import { isScheduled, type Status } from '../../rules/status.ts'
 import type { Row } from '../../rules/table/status-table.ts'
 import { hasNamesakes, successorOf } from '../find-job.ts'
@@ -20,7 +21,7 @@ type MoveResult = (typeof MOVE_RESULTS)[number]
 export function unschedule(transaction: Transaction, id: string): ChangeResult {
   const holder = transaction.status(id)
   const job = successorOf(transaction, holder) ?? holder
-  const isScheduledJob = job !== undefined && isOfSenders(job)
+  const isScheduledJob = job !== undefined && (isOfSenders(job) || isDelayedParent(job, transaction.now))
   if (isScheduledJob) remove(transaction, job, { id: job.id }, { by: 'command' })
   takeId(transaction, id)
   return { id, count: Number(isScheduledJob) }
@@ -62,9 +63,16 @@ export function reschedule(store: Store, id: string, dueAt: number, version: num
     store.write((transaction): MoveResult => {
       const holder = transaction.status(id)
       const status = successorOf(transaction, holder) ?? holder
-      if (status === undefined || !isOfSenders(status)) return 'missing'
+      if (status === undefined || !(isOfSenders(status) || isDelayedParent(status, transaction.now)))
+        return 'missing'
       if (version >= 0 && store.rowOf('status', status.id)!.offset >= version) return 'changed'
-      carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
+      if (status.list === 'blocked')
+        transaction.put({
+          ...status,
+          firstDueAt: dueAt,
+          children: { ...status.children!, deliverAt: dueAt, delayMs: undefined },
+        })
+      else carryOut(transaction, status, { type: 'move', dueAt: dueAtOf(transaction, { deliverAt: dueAt }) })
       return 'moved'
     }),
   )

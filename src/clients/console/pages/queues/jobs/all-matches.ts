@@ -14,6 +14,7 @@ import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../../api/client.ts'
 import { count, some } from '../../../text/numbers.ts'
 import type { Action } from './actions.ts'
+import { onceApplied } from './await-flow.ts'
 
 /** A change goes on where it was, once a new leader is there. */
 const RETRY = { times: 60, ms: 500 }
@@ -67,7 +68,7 @@ function run(
       ...more,
     },
     onProgress,
-  )
+  ).then(sums => onceApplied(queue, sums))
 }
 
 export function countMatches(bulk: Bulk, signal: AbortSignal): Promise<ChangeSums> {

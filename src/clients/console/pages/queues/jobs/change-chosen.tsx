@@ -6,6 +6,7 @@ import { apiErrorOf, ofGroup, write } from '../../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../../parts/dialog.tsx'
 import { count, some } from '../../../text/numbers.ts'
 import type { Action } from './actions.ts'
+import { onceApplied } from './await-flow.ts'
 import { addressOf, commandOf, titleOf, whichOf } from './job-address.ts'
 
 /** A browser has six connections to a node, and the page needs some itself. */
@@ -44,7 +45,8 @@ export function ChangeChosen({ queue, action, jobs, close, onDone }: Props): VNo
 async function change(queue: string, { name }: Action, job: FoundJob): Promise<boolean> {
   const route = name === 'retry' ? routes.retryJob : routes.removeJob
   try {
-    return (await write(route, { ...ofGroup(queue), body: whichOf(addressOf(job)) })).isChanged
+    const changed = await write(route, { ...ofGroup(queue), body: whichOf(addressOf(job)) })
+    return (await onceApplied(queue, changed)).isChanged
   } catch (error) {
     if (apiErrorOf(error).code === 'UNKNOWN_JOB') return false
     throw error

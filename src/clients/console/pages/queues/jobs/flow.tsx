@@ -13,6 +13,7 @@ import { Mark, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../../parts/dialog.tsx'
 import { href } from '../../../state/route.ts'
 import { count } from '../../../text/numbers.ts'
+import { onceApplied } from './await-flow.ts'
 
 const ENDED = ['completed', 'dead', 'removed']
 
@@ -106,7 +107,7 @@ function ChangeFlow({
   const { givenId: id = status.id } = status
   const { verb, title, route, effect } = CHANGES[change]
   const run = async (): Promise<void> => {
-    await write(route, { ...ofGroup(queue), body: nameOfStatus(status) })
+    await onceApplied(queue, await write(route, { ...ofGroup(queue), body: nameOfStatus(status) }))
     close()
     onDone()
   }

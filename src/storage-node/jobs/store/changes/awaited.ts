@@ -1,0 +1,24 @@
+import type { Change } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import type { AwaitedChange } from '../../../../shared/protocol/rest/pending-schemas.ts'
+import type { Effects } from '../effects.ts'
+
+/** Returns what other jobs have to hear because of the effects from `since` on; null: nothing. */
+export function awaitedSince(effects: Effects, since: number): AwaitedChange | null {
+  if (effects.length === since) return null
+  const families = effects.of('family', since)
+  const reports = effects
+    .of('outgoing', since)
+    .flatMap(({ about, high }) => (about === 'reports' ? high : []))
+  return families.length + reports.length === 0 ? null : { families, reports }
+}
+
+export function awaitedTogether(all: readonly AwaitedChange[]): AwaitedChange {
+  return {
+    families: [...new Set(all.flatMap(({ families }) => families))],
+    reports: all.flatMap(({ reports }) => reports),
+  }
+}
+
+export function isRemoval({ remove, removeAll, cancel, unschedule }: Change): boolean {
+  return (remove ?? removeAll ?? cancel ?? unschedule) !== undefined
+}

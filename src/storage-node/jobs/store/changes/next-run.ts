@@ -1,0 +1,59 @@
+// Keeps a job scheduler of BullMQ going when a worker of another library takes its job.
+
+import {
+  movedOn,
+  schedulerIn,
+  schedulerJobId,
+  schedulerNoteName,
+} from '../../../../shared/protocol/rest/bullmq-schedulers.ts'
+import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
+import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
+import { parsedJson } from '../../../../shared/where/comparison.ts'
+import { nextTimeOf } from '../../repeating/scheduler-rules.ts'
+import type { Status } from '../../rules/status.ts'
+import { withoutLimit } from '../capacity.ts'
+import type { Transaction } from '../transaction.ts'
+import { add } from './add.ts'
+import { jobIn } from './steps.ts'
+
+type Options = { readonly repeat?: { readonly count?: number } }
+
+/** Adds the job that follows this one, in the commit of its lock. Returns this one as no scheduler waits for it any more. */
+export function addNextRun(transaction: Transaction, status: Status): Status {
+  const { now } = transaction
+  const { scheduler: name = '', opts: text = '{}' } = status.fields!
+  const note = transaction.note(schedulerNoteName(name))
+  const before = note === undefined ? null : schedulerIn(note)
+  if (before === null || status.id !== schedulerJobId(name, before.next)) return status
+  const opts = (parsedJson(text) ?? {}) as Options
+  const count = Number(opts.repeat?.count ?? 1)
+  const next = nextTimeOf(before, now, count)
+  if (typeof next !== 'number') return status
+
+  const id = schedulerJobId(name, next)
+  const delay = Math.max(0, next - now)
+  const repeat = { ...opts.repeat, count: count + 1 }
+  const fields = {
+    opts: JSON.stringify({ ...opts, jobId: id, delay, timestamp: now, prevMillis: next, repeat }),
+    ...(delay > 0 && { delay: `${delay}` }),
+    scheduler: name,
+    [NEXT_RUN]: '1',
+  }
+  const job = {
+    id,
+    name: status.name ?? '',
+    key: contentOf(jobIn(transaction.record(status.dataAt)).key),
+    value: before.fields.data ?? '{}',
+    priority: status.skippedPriority ?? status.priority,
+    attempts: status.attemptsMax ?? 1,
+    deliverAt: next,
+    fields,
+  }
+  const { error, duplicateOf } = add(transaction, job, {
+    takeRows: withoutLimit(transaction),
+    isSuccessor: true,
+  })
+  if ((error ?? duplicateOf) !== undefined) return status
+  transaction.setNote(note!.name, { ...note!, value: JSON.stringify(movedOn(before, next)), sortKey: next })
+  return { ...status, fields: { ...status.fields, [NEXT_RUN]: '' } }
+}
