@@ -72,9 +72,17 @@ export class RandomFlows {
       complete: [5, onHeld(job => job.moveToCompleted({ of: job.id }, job.token, false))],
       fail: [5, onHeld(job => job.moveToFailed(new Error(`no ${job.id}`), job.token, false))],
       retry: [2, retryFailed],
+      rerun: [
+        1,
+        onSome(
+          async job => (await job.isCompleted()) && job.parentKey === undefined && job.retry('completed'),
+        ),
+      ],
+      addChild: [4, () => this.#addChild()],
+      wait: [3, onHeld(async job => (await job.moveToWaitingChildren(job.token)) || this.#held.push(job))],
       remove: [1, onSome((job, queue) => queue.remove(job.id, { removeChildren: chance.happens(0.7) }))],
       detach: [1, onSome(job => job.removeChildDependency())],
-      dependencies: [2, onSome(dependenciesOf)],
+      dependencies: [2, onSome(job => job.data.isParent && dependenciesOf(job))],
       tree: [1, onSome(({ id, queueName }) => this.#flows.getFlow({ id, queueName }).then(treeOf))],
     }
   }
@@ -83,6 +91,21 @@ export class RandomFlows {
     const tree = this.#node(0)
     await this.#flows.add(tree)
     return JSON.stringify(tree)
+  }
+
+  /** A running job adds a child with one of two ids. Redis counts such a child twice, so its parent's counts are not compared. */
+  async #addChild(): Promise<unknown> {
+    const chance = this.#chance
+    const parent = chance.pick(this.#held.filter(({ data }) => !data.isParent && !data.isLate))
+    if (parent === undefined) return null
+    const n = chance.between(0, 1)
+    const opts = {
+      jobId: `of-${parent.id}-${n}`,
+      parent: { id: parent.id, queue: parent.queueQualifiedName },
+      removeOnComplete: chance.happens(0.7),
+      ...(chance.happens(0.5) && { removeOnFail: true, ignoreDependencyOnFailure: true }),
+    }
+    return (await this.#queues[n].add('late', { isLate: true }, opts)).id
   }
 
   #node(level: number): object {
@@ -127,5 +150,6 @@ async function dependenciesOf(job: any): Promise<unknown> {
 }
 
 function treeOf(node: any): string {
-  return `${node?.job.id}(${(node?.children ?? []).map(treeOf).sort()})`
+  const children = node?.job.data.isParent ? (node.children ?? []) : []
+  return `${node?.job.id}(${children.map(treeOf).sort()})`
 }

@@ -92,6 +92,8 @@ export type Intent = {
   readonly effect: 'remove' | 'cancel' | 'retry' | 'move' | 'limit' | 'none'
   readonly scope: Scope
   readonly takesDescendants?: boolean | undefined
+  /** True: it is meant only for a job that waits for the time with which it was sent. */
+  readonly isForDelayed?: boolean | undefined
   /** True: it need not take all that its scope has. */
   readonly isPartial?: boolean | undefined
   /** True: it is a call of BullMQ, for which Redis's rules come first. */
@@ -110,6 +112,8 @@ export const LIFTED = 'all limits are lifted'
 export type Report = {
   readonly count?: number | undefined
   readonly isChanged?: boolean | undefined
+  /** True: it is stored, and has said that not all queues of its flow have applied it. */
+  readonly isIncomplete?: boolean | undefined
   /** The settings that it has given to its queue. */
   readonly sets?:
     | { readonly attempts?: number; readonly maxRunning?: number; readonly fair?: boolean }
@@ -131,6 +135,17 @@ export type Listing = Call & {
   readonly call: string
   readonly queue: string
   readonly scope: Scope
+  readonly names: readonly string[]
+}
+
+/** The unfinished jobs, read as soon as a call on the flow below `root` has resolved. The workers are paused until the next standstill. */
+export type Glimpse = {
+  readonly type: 'glimpse'
+  readonly at: Tick
+  readonly call: string
+  readonly root: string
+  /** False: the call adds or revives jobs. */
+  readonly removes: boolean
   readonly names: readonly string[]
 }
 
@@ -182,6 +197,8 @@ export type View = {
   /** Links from parents to their children. */
   readonly links: number
   readonly nextCronAt: number | null
+  /** The job schedulers of BullMQ. Left out: the world has none. */
+  readonly schedulers?: readonly string[]
   /** Left out: the operator has not looked this closely. */
   readonly details?: Details
 }
@@ -231,7 +248,7 @@ export type Received = {
   readonly data: Data
 }
 
-export type Event = Sent | Run | Act | Listing | Leap | Rewound | Standstill | Written | Received
+export type Event = Sent | Run | Act | Listing | Glimpse | Leap | Rewound | Standstill | Written | Received
 
 export type History = { readonly world: World; readonly events: readonly Event[] }
 
@@ -265,6 +282,8 @@ function textOf(event: Event, jobs: readonly string[]): string {
     }
     case 'listing':
       return `${event.call} ${event.queue} ${scopeText(event.scope)}: ${event.names.length} jobs (at ${event.heard})`
+    case 'glimpse':
+      return `right after ${event.call} these are unfinished: ${event.names.filter(name => name.startsWith(event.root)).join(' ')}`
     case 'written':
       return `the event ${event.position} is written: ${JSON.stringify(event.data)}`
     case 'received':

@@ -16,12 +16,12 @@ import { LOOKS } from './run/looks.ts'
 import { OVERLAPS } from './run/overlaps.ts'
 import { REWINDS } from './run/rewinds.ts'
 import { Scene } from './run/scene.ts'
-import { CRONS, contest, SENDS } from './run/sends.ts'
+import { CRONS, contest, SCHEDULER, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
 import type { Steps } from './run/step.ts'
 import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
-import { drawWorld, HOUR_MS, hasContest, type World, worldText } from './world.ts'
+import { drawWorld, HOUR_MS, hasContest, hasSchedulers, type World, worldText } from './world.ts'
 
 export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS, ...REWINDS }
 
@@ -111,6 +111,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
     heard: at,
   })
   if (world.has.cron) for (const name of CRONS) await queue.stopRepeating(name)
+  if (hasSchedulers(world)) await scene.bullQueue('main').removeJobScheduler(SCHEDULER)
   await queue.resume()
   await scene
     .connection()

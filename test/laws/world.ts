@@ -74,7 +74,7 @@ const FEATURES = {
   deletions: 0.25,
   newSettings: 0.25,
 }
-export type Feature = keyof typeof FEATURES | 'teams'
+export type Feature = keyof typeof FEATURES | 'teams' | 'smallSteps'
 
 /** A send takes these too. */
 const ODD_KEYS = ['', 'k'.repeat(1_200), 'ü "/?&=']
@@ -113,6 +113,8 @@ export function drawWorld(chance: Chance): World {
   // The topic that other teams read outlasts `main`. BullMQ makes no queue on a topic that exists, and a restore changes none.
   has.deletions &&= room === null && !(has.teams && owner === 'bullmq')
   has.restores &&= room === null && !has.teams && !has.permissions
+  // With them the few jobs of a seed pass each cap, page and wait inside a node.
+  has.smallSteps = chance.happens(0.5) && room === null
   return { owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 
@@ -145,6 +147,10 @@ function drawSettings(chance: Chance, { owner, hasKeys, isFull }: Frame): Settin
     ...limits,
     ...maybe(0.06, () => ({ historyMax: chance.between(2, 20) })),
   }
+}
+
+export function hasSchedulers({ has, senders }: World): boolean {
+  return has.cron && senders.includes('bullmq')
 }
 
 /** True if the queue keeps count of each key. */

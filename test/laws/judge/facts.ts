@@ -241,7 +241,7 @@ export class Facts {
   /** Without a look at its state. */
   isInScope(job: Job, queue: string, { id, key, lot }: Scope): boolean {
     const mayHaveId =
-      id === undefined || job.id === id || (job.way === 'cron' && id.startsWith(job.name.split('@')[0]!))
+      id === undefined || job.id === id || (job.way === 'cron' && id.includes(job.name.split('@')[0]!))
     return job.queue === queue && mayHaveId && (key ?? job.key) === job.key && (lot ?? job.lot) === job.lot
   }
 

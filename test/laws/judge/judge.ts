@@ -2,6 +2,7 @@ import { type History, lineOf, tickOf } from '../history.ts'
 import { DATA } from './data.ts'
 import { DEAD } from './dead.ts'
 import { DONE } from './done.ts'
+import { EFFECT } from './effect.ts'
 import { Facts } from './facts.ts'
 import { GONE } from './gone.ts'
 import { IDENTITY } from './identity.ts'
@@ -30,6 +31,7 @@ export const LAWS: readonly Law[] = [
   SLOTS,
   INDEPENDENCE,
   DATA,
+  EFFECT,
 ]
 
 export type Found = Breach & { readonly law: Law; readonly clause: string }

@@ -229,7 +229,7 @@ function* refusalHasItsCause(facts: Facts): Iterable<true | Breach> {
   const hasCap = world.settings.maxJobsPerKey !== undefined || acts.some(({ effect }) => effect === 'limit')
   const isRoom = (code: string): boolean =>
     (code === 'KEY_IS_FULL' && hasCap) ||
-    (['SCHEDULE_FULL', 'NO_ROOM_FOR_CHILDREN'].includes(code) && world.room !== null)
+    (['SCHEDULE_FULL', 'NO_ROOM_FOR_CHILDREN', 'FLOW_INCOMPLETE'].includes(code) && world.room !== null)
   for (const sent of sends)
     if (sent.refusal !== undefined && !sent.job.isAddedLater)
       yield isRoom(sent.refusal.code) || breach(`${sent.call} was refused without a cause`, [sent.job], sent)

@@ -9,6 +9,7 @@ import { type Breach, breach, type Law } from './law.ts'
 export const WAITS: Law = {
   name: 'Nothing waits unseen',
   clauses: {
+    schedulerHasItsNextJob,
     explanationNamesAJob,
     explanationHasTheCause,
     everyKeyIsListed,
@@ -155,4 +156,14 @@ function waitedMsAt(facts: Facts, standstill: Standstill, isWaiting: (listed: Li
 
 function intervalMsOf(rate: string): number {
   return (rate.endsWith('h') ? HOUR_MS : 1_000) / Number.parseInt(rate, 10)
+}
+
+/** Nothing that the steps do may end a job scheduler of BullMQ that is still listed. */
+function* schedulerHasItsNextJob(facts: Facts): Iterable<true | Breach> {
+  for (const standstill of facts.standstills) {
+    const { schedulers = [], jobs = [] } = standstill.views.main ?? {}
+    for (const name of schedulers)
+      yield jobs.some(job => job.name === name && job.state !== 'dead' && job.state !== 'completed') ||
+        breach(`the job scheduler ${name} has no next job`, [], standstill)
+  }
 }

@@ -43,7 +43,10 @@ function userOf({ has }: World, chance: Chance): User {
   return has.permissions && chance.happens(0.5) ? 'clerk' : 'admin'
 }
 
-type Single = Pick<Intent, 'effect' | 'takesDescendants' | 'isPartial' | 'isOfBullmq' | 'mayFailWith'> & {
+type Single = Pick<
+  Intent,
+  'effect' | 'takesDescendants' | 'isForDelayed' | 'isPartial' | 'isOfBullmq' | 'mayFailWith'
+> & {
   readonly weight: Step['weight']
   readonly states: readonly State[]
   readonly isWanted?: (stage: Stage, job: Job) => boolean
@@ -126,7 +129,10 @@ const SINGLE: Steps = {
   'Queue.cancel': single({
     ...MOVE,
     effect: 'remove',
-    weight: ({ has }) => has.delays && 1,
+    isForDelayed: true,
+    states: ['scheduled', 'blocked'],
+    isWanted: (_, { isDelayed }) => isDelayed,
+    weight: ({ has }) => has.delays && 3,
     run: ({ scene }, queue, id) =>
       scene
         .queue(queue)

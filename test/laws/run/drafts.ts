@@ -40,6 +40,8 @@ export type Frame = Pick<Job, 'queue' | 'way'> & {
   readonly succeeds?: boolean
   readonly key?: string | null
   readonly grows?: number
+  /** True: its handler adds no children. */
+  readonly isLeaf?: boolean
 }
 
 export class Drafts {
@@ -91,14 +93,17 @@ export class Drafts {
     }
     const mayGrow =
       has.flows &&
-      way !== 'bullmq' &&
+      !frame.isLeaf &&
       fanOut.length === 0 &&
       !isBare &&
       !isIdShared &&
       !keepsNothing &&
       name.split('/').length < 3
     const grows =
-      frame.grows ?? (mayGrow && chance.happens(way === 'cron' ? 0.6 : 0.1) ? chance.between(1, 3) : 0)
+      frame.grows ??
+      (mayGrow && chance.happens(way === 'cron' ? 0.6 : way === 'bullmq' ? 0.3 : 0.1)
+        ? chance.between(1, 3)
+        : 0)
     // A job that is drawn again, for a handler that runs again, goes on where it is.
     const script = { deeds: frame.succeeds ? [] : this.#deeds(chance, isBare), grows }
     if (!this.scripts.has(name)) this.scripts.set(name, script)
@@ -113,13 +118,13 @@ export class Drafts {
   childrenOf(
     chance: Chance,
     parent: Job,
-    { way, fanOut = [], isBare = false }: Omit<Frame, 'queue'>,
+    { way, fanOut = [], isBare = false, isLeaf = false }: Omit<Frame, 'queue'>,
   ): Draft[] {
     const [count = 0, ...below] = fanOut
     return Array.from({ length: count }, (_, i) => {
       const queue = isBare || chance.happens(0.5) ? parent.queue : chance.pick(['main', 'side'])
       const fanOut = isBare || chance.happens(0.5) ? below : []
-      return this.draw(chance, { queue, way, fanOut, isBare }, `${parent.name}/${i}`, parent)
+      return this.draw(chance, { queue, way, fanOut, isBare, isLeaf }, `${parent.name}/${i}`, parent)
     })
   }
 

@@ -57,6 +57,7 @@ export class Scene {
       ...(world.has.permissions && { security: { users: USERS } }),
       config: {
         'storage.check-job-store': 'true',
+        'storage.small-job-steps': `${world.has.smallSteps}`,
         ...(world.room !== null && { 'storage.memory-bytes': '256MiB' }),
       },
     })

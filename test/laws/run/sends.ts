@@ -4,7 +4,7 @@ import type { Published, QueueError } from '../../../src/clients/queue-library/i
 import type { Chance } from '../../harness/chance.ts'
 import { until } from '../../harness/until.ts'
 import type { Job, Sent } from '../history.ts'
-import { CLOCK_OFF_MS, HOUR_MS, type World } from '../world.ts'
+import { CLOCK_OFF_MS, HOUR_MS, hasSchedulers, type World } from '../world.ts'
 import { DELAY_MS, type Draft, type Frame, LOTS, valueFor, withDescendants } from './drafts.ts'
 import { bullFlowOf, bullOptionsOf, newJobOf } from './options.ts'
 import { NEIGHBOUR, refusalOf, type Value } from './scene.ts'
@@ -77,6 +77,21 @@ function drawFlow({ drafts, scene: { world } }: Stage, chance: Chance, way: Job[
     fanOut: chance.pick([[800], [40, 60], [20, 200]]),
     isBare: true,
   })
+}
+
+/** Some flows are sent while the workers stand still, and are looked for at once. */
+async function watched(
+  stage: Stage,
+  chance: Chance,
+  call: string,
+  { job }: Draft,
+  sendIt: () => Promise<void>,
+): Promise<void> {
+  if (!chance.fork().happens(0.25)) return sendIt()
+  await stage.standStill()
+  await sendIt()
+  await stage.glimpse(call, job.name, false)
+  await stage.standStill()
 }
 
 /** A connection that is new knows nothing of its queue. */
@@ -175,7 +190,10 @@ export const SENDS: Steps = {
   },
   'Queue.send with children': {
     weight: ownFlows,
-    run: (stage, chance, call) => sendEach(stage, chance, call, [drawFlow(stage, chance, 'dmq-queue')]),
+    run(stage, chance, call) {
+      const draft = drawFlow(stage, chance, 'dmq-queue')
+      return watched(stage, chance, call, draft, () => sendEach(stage, chance, call, [draft]))
+    },
   },
   'Queue.sendMany': {
     weight: world => hasOwnSender(world) && 12,
@@ -282,9 +300,8 @@ export const SENDS: Steps = {
     run(stage, chance, call) {
       const { scene } = stage
       const draft = drawFlow(stage, chance, 'bullmq')
-      return send(stage, call, [draft], async () => [
-        { id: (await scene.flowProducer.add(bullFlowOf(draft, scene.world))).job.id },
-      ])
+      const add = async () => [{ id: (await scene.flowProducer.add(bullFlowOf(draft, scene.world))).job.id }]
+      return watched(stage, chance, call, draft, () => send(stage, call, [draft], add))
     },
   },
   'BullMQ FlowProducer.addBulk': {
@@ -324,6 +341,37 @@ export const SENDS: Steps = {
       }, ['SCHEDULE_FULL'])
     },
   },
+  'BullMQ Queue.upsertJobScheduler + dmq job remove ID, of its next job': {
+    weight: world => hasSchedulers(world) && 8,
+    async run(stage, chance, call) {
+      const { scene } = stage
+      const template = { name: 'job', data: { job: SCHEDULER, lot: LOTS[0]! } }
+      let id = ''
+      await stage.ask(call, async () => {
+        id = (
+          await scene.bullQueue('main').upsertJobScheduler(SCHEDULER as never, { every: HOUR_MS }, template)
+        ).id!
+      })
+      if (chance.happens(0.5)) return
+      await stage.record(
+        {
+          call,
+          queue: 'main',
+          effect: 'remove',
+          scope: { id },
+          isPartial: true,
+          mayFailWith: ['INVALID_REQUEST', 'UNKNOWN_JOB'],
+        },
+        () => scene.dmq('job', 'remove', 'main', id, '--id').then(() => ({})),
+        false,
+      )
+    },
+  },
+  'BullMQ Queue.removeJobScheduler': {
+    weight: world => hasSchedulers(world) && 0.5,
+    run: (stage, _, call) =>
+      stage.ask(call, () => stage.scene.bullQueue('main').removeJobScheduler(SCHEDULER)),
+  },
   'Queue.stopRepeating + dmq cron delete': {
     weight: ({ has }) => has.cron && 0.5,
     run(stage, chance, call) {
@@ -342,3 +390,5 @@ export const SENDS: Steps = {
 }
 
 export const CRONS = ['cron-1', 'cron-2']
+
+export const SCHEDULER = 'cron-3'

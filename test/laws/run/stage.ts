@@ -9,7 +9,7 @@ import { KNOWN } from '../known.ts'
 import { QUEUES } from '../world.ts'
 import type { Drafts } from './drafts.ts'
 import { refusalOf, type Scene } from './scene.ts'
-import { type Depth, described, viewOf } from './view.ts'
+import { type Depth, described, unfinishedNames, viewOf } from './view.ts'
 import type { Workers } from './workers.ts'
 
 const POLL_MS = 15
@@ -51,8 +51,27 @@ export class Stage {
   async act(chance: Chance, draw: () => readonly [Intent, () => Promise<Report>]): Promise<void> {
     const isStill = chance.happens(0.4)
     if (isStill) await this.standStill()
-    await this.record(...draw(), isStill)
+    const [intent, run] = draw()
+    const report = await this.record(intent, run, isStill)
+    const { effect, queue, scope, takesDescendants, isPartial } = intent
+    const root = this.scene.jobs.get(scope.id ?? '')
+    if (
+      isStill &&
+      report.isChanged &&
+      !isPartial &&
+      root?.queue === queue &&
+      (takesDescendants || effect === 'retry')
+    )
+      await this.glimpse(intent.call, root.name, effect !== 'retry')
     if (isStill || chance.happens(0.3)) await this.standStill()
+  }
+
+  /** Looks at once at what a call on a flow has done. A standstill must follow. A full node adds children whenever it has room. */
+  async glimpse(call: string, root: string, removes: boolean): Promise<void> {
+    const { scene } = this
+    if (scene.world.room !== null) return
+    const names = await unfinishedNames(scene)
+    scene.events.push({ type: 'glimpse', at: scene.tick(), call, root, removes, names })
   }
 
   /** The workers must stand still already. */
@@ -62,8 +81,8 @@ export class Stage {
   }
 
   /** Makes a call that changes no job. */
-  ask(call: string, run: () => Promise<unknown>, mayFailWith: readonly string[] = []): Promise<void> {
-    return this.record(
+  async ask(call: string, run: () => Promise<unknown>, mayFailWith: readonly string[] = []): Promise<void> {
+    await this.record(
       { call, queue: 'main', effect: 'none', scope: {}, mayFailWith },
       () => run().then(() => ({})),
       false,
@@ -71,11 +90,16 @@ export class Stage {
   }
 
   /** `isStill`: nothing else happens between the standstills around it. */
-  async record(intent: Intent, run: () => Promise<Report>, isStill: boolean): Promise<void> {
+  async record(intent: Intent, run: () => Promise<Report>, isStill: boolean): Promise<Report> {
     const { scene } = this
     const asked = scene.tick()
-    const outcome = await run().catch(error => ({ refusal: refusalOf(error) }))
+    const outcome: Report = await run().catch(error =>
+      error.code === 'FLOW_INCOMPLETE'
+        ? { isIncomplete: true, isPartial: true }
+        : { refusal: refusalOf(error) },
+    )
     scene.events.push({ type: 'act', ...intent, ...outcome, isStill, asked, heard: scene.tick() })
+    return outcome
   }
 
   /** Lets the workers run until no job begins any more. Nothing is judged by this, so it may end early. */

@@ -2,6 +2,7 @@
 
 import type { JobInfo } from '../../../src/clients/queue-library/index.ts'
 import { type Counts, type Details, type Listed, STATES, type State, type View } from '../history.ts'
+import { hasSchedulers, QUEUES } from '../world.ts'
 import type { Json, Scene, Value } from './scene.ts'
 
 export type Depth = { readonly isClose?: boolean; readonly hasMetrics?: boolean }
@@ -42,8 +43,19 @@ export async function viewOf(scene: Scene, queue: string, { isClose, hasMetrics 
     oldestMs: Math.max(view.oldestAvailableMs, view.oldestBlockedMs ?? 0),
     links: view.ofStatuses?.flows?.children ?? 0,
     nextCronAt: view.schedule?.nextRunAt ?? null,
+    ...(hasSchedulers(scene.world) && { schedulers: await schedulersOf(scene, queue) }),
     ...(isClose && { details: await detailsOf(scene, queue, ballast) }),
   }
+}
+
+async function schedulersOf(scene: Scene, queue: string): Promise<string[]> {
+  return (await scene.bullQueue(queue).getJobSchedulers()).map(({ key }) => key)
+}
+
+/** Resolves with the names of the unfinished jobs of the operator's queues. */
+export async function unfinishedNames(scene: Scene): Promise<string[]> {
+  const lists = QUEUES.map(queue => Array.fromAsync(scene.queue(queue).jobs({ limit: 1_000 })))
+  return (await Promise.all(lists)).flat().map(({ value }) => value!.job)
 }
 
 async function listOf(scene: Scene, queue: string, state: State | 'all'): Promise<Listed[]> {

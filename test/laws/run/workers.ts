@@ -14,8 +14,8 @@ import {
 import { Chance } from '../../harness/chance.ts'
 import type { Job, Outcome, Run, RunEnd, Sent } from '../history.ts'
 import { HOUR_MS, type WorkerPlan } from '../world.ts'
-import { type Deed, type Draft, type Drafts, withDescendants } from './drafts.ts'
-import { newChildOf } from './options.ts'
+import { type Deed, type Draft, type Drafts, valueFor, withDescendants } from './drafts.ts'
+import { bullOptionsOf, newChildOf } from './options.ts'
 import { refusalOf, type Scene, type Value } from './scene.ts'
 
 export const TRACE_HEADER = 'trace'
@@ -189,7 +189,7 @@ export class Workers {
       () => signal.aborted,
       async job => {
         const grows = this.#drafts.scripts.get(name)?.grows ?? 0
-        if (grows > 0 && waits === 0) return this.#grow(own, job, grows)
+        if (grows > 0 && waits === 0 && job.way !== 'bullmq') return this.#grow(own, job, grows)
         if (waits > 0) await own.children()
         const deed = this.#nextDeed(job)
         if (deed === 'reports') await Promise.all([own.progress(50), own.log('half'), own.update(value)])
@@ -234,6 +234,46 @@ export class Workers {
     return { outcome: 'waited', end: throwing(new WaitFor()) }
   }
 
+  /**
+   * Adds children one by one, and may hang between two. When they have finished it adds one more, with the id of one that is gone.
+   * Resolves with whether there may be children to wait for.
+   */
+  async #growInBullmq(own: bullmq.Job<Value>, parent: Job, count: number): Promise<boolean> {
+    const scene = this.#scene
+    const chance = this.#chanceOf(`${parent.name}/`)
+    const all = this.#drafts
+      .childrenOf(chance, parent, { way: 'bullmq', fanOut: [count + 1], isLeaf: true })
+      .map((draft): Draft => ({ ...draft, job: { ...draft.job, isAddedLater: true, ifFailed: 'ignore' } }))
+    const first = { ...all[0]!.job, keepsNothing: true, isIdShared: true }
+    const last = { ...all.at(-1)!.job, queue: first.queue, id: first.id, isIdShared: true }
+    const isLacking = ({ name }: Job): boolean => !scene.jobs.has(name)
+    const add = async (draft: Draft, job: Job): Promise<void> => {
+      const [sent] = this.#add([job], 'BullMQ Queue.add with a parent', scene.tick())
+      const opts = {
+        ...bullOptionsOf({ ...draft, job }, scene.world),
+        parent: { id: own.id!, queue: own.queueQualifiedName },
+      }
+      await scene.bullQueue(job.queue).add('job', valueFor(job), opts)
+      Object.assign(sent!, { outcome: 'stored', heard: scene.tick() })
+    }
+    for (const [i, draft] of all.slice(0, -1).entries()) {
+      const job = i === 0 ? first : draft.job
+      if (!isLacking(job)) continue
+      if (i > 0 && this.#hang !== null && chance.happens(0.3)) await this.#hang.promise
+      await add(draft, job)
+    }
+    if ((await own.getDependenciesCount({ unprocessed: true })).unprocessed) return true
+    if (!isLacking(last) || (await scene.bullQueue(first.queue).getJob(first.id!)) !== undefined) return false
+    await add(all.at(-1)!, last)
+    return true
+  }
+
+  /** If its children have finished meanwhile, it runs again at once. */
+  async #waitInBullmq(own: bullmq.Job<Value>): Promise<never> {
+    if (!(await own.moveToWaitingChildren(own.token!))) await own.moveToWait(own.token)
+    throw new bullmq.WaitingChildrenError()
+  }
+
   #runInBullmq(own: bullmq.Job<Value>): Promise<unknown> {
     const { data: value, queueName: queue, attemptsMade, opts } = own
     const name = isCron(value) ? `${value.job}@${own.id}-${own.timestamp}` : value.job
@@ -245,6 +285,9 @@ export class Workers {
       name,
       () => false,
       async job => {
+        const grows = job.way === 'bullmq' ? (this.#drafts.scripts.get(name)?.grows ?? 0) : 0
+        if (grows > 0 && (await this.#growInBullmq(own, job, grows)))
+          return { outcome: 'waited', end: () => this.#waitInBullmq(own) }
         const deed = this.#nextDeed(job)
         if (deed === 'reports')
           await Promise.all([own.updateProgress(50), own.log('half'), own.updateData(value)])

@@ -20,6 +20,26 @@ const names = (prefix: string, length: number) => Array.from({ length }, (_, i) 
 
 /** `bad`: whether to spoil it. */
 const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
+  flowIsChangedAtOnce: (s, bad) =>
+    s
+      .send('a a/0')
+      .act('cancel', { id: 'a' }, DONE)
+      .glimpse('a', true, bad ? 'a/0' : '')
+      .look({ a: 'dead' }),
+  incompleteCallHasItsCause: (s, bad) =>
+    s
+      .within({ room: bad ? null : 2_000 })
+      .send('a a/0')
+      .act('retry', { id: 'a' }, { isIncomplete: true }),
+  delayedJobIsCancelled: (s, bad) =>
+    s
+      .send('a a/0', { isDelayed: true })
+      .between({ a: WAITING, 'a/0': 'scheduled' }, ['remove', { id: 'a' }, { isForDelayed: true }], {
+        ...(bad && { a: WAITING }),
+        'a/0': 'scheduled',
+      }),
+  schedulerHasItsNextJob: (s, bad) =>
+    s.look({ 'cron-3': bad ? 'completed' : 'scheduled' }, { schedulers: ['cron-3'] }),
   removedJobStaysAway: (s, bad) =>
     s
       .send('a')

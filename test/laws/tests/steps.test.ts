@@ -67,8 +67,8 @@ test('laws: some step has each method of BullMQ that adds, removes or moves jobs
     'Queue.removeDeprecatedPriorityKey',
     'Queue.removeOrphanedJobs',
   ]
-  // A job scheduler goes by the clock of its workers, which does not leap. Redis is the judge of these: .ci/run libraries
-  const ofRedis = ['Queue.upsertJobScheduler', 'Queue.removeJobScheduler', 'Job.removeChildDependency']
+  // Redis is the judge of this: .ci/run libraries
+  const ofRedis = ['Job.removeChildDependency']
   const named = (names: readonly string[]) => names.map(name => `BullMQ ${name}`)
   assert.deepEqual(lacking(named(all), named([...inner, ...changeNoJob, ...ofRedis])), [])
 })

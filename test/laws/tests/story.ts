@@ -113,6 +113,18 @@ export class Story {
       .look(after)
   }
 
+  glimpse(root: string, removes: boolean, names: string): this {
+    this.events.push({
+      type: 'glimpse',
+      at: ++this.#tick,
+      call: 'a call',
+      root,
+      removes,
+      names: names.split(' '),
+    })
+    return this
+  }
+
   list(names: string): this {
     const call = { asked: ++this.#tick, heard: ++this.#tick }
     this.events.push({
