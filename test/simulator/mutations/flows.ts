@@ -26,8 +26,8 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mutation(
     'the response to an earlier add confirms a link',
     'jobs/flows/outbox.ts',
-    'else if (isLatest(sent)) this.#due.delete(sent.high)',
-    'else this.#due.delete(sent.high)',
+    'else if (isLatest(sent)) this.#delete(sent.high)',
+    'else this.#delete(sent.high)',
   ),
   foundByTest(
     TEST,
@@ -116,4 +116,58 @@ export const FLOWS_BUGS: readonly Mutation[] = [
     ),
     scenario: 'keys',
   },
+  foundByTest(
+    'test/queue-client/flow-calls.cluster.test.ts',
+    mutation(
+      'a call that has waited for a moment is taken for applied',
+      'jobs/flows/pending.ts',
+      'if (left !== null) return { ...left, awaited: this.#narrowed(given) }',
+      'if (left !== null) return undefined',
+    ),
+  ),
+  foundByTest(
+    'test/bullmq/flows.cluster.test.ts',
+    mutation(
+      'a cancelled job takes children',
+      'jobs/store/changes/children.ts',
+      '  if (isCancelled(status))\n',
+      '  if (isCancelled(status) && descendants.length === 0)\n',
+    ),
+  ),
+  foundByTest(
+    'test/queue-client/flow-calls.cluster.test.ts',
+    mutation(
+      'cancel passes over a delayed parent',
+      'jobs/store/changes/scheduled-ids.ts',
+      '(isOfSenders(job) || isDelayedParent(job, transaction.now))',
+      'isOfSenders(job)',
+    ),
+  ),
+  foundByTest(
+    'test/bullmq/flows.cluster.test.ts',
+    mutation(
+      'a child of BullMQ with a used id is skipped',
+      'jobs/store/changes/children.ts',
+      "if (!isOfBullmq(link) || transaction.hasChanged('link', name)) return undefined",
+      "if (name !== '') return undefined",
+    ),
+  ),
+  foundByTest(
+    'test/bullmq/schedulers.cluster.test.ts',
+    mutation(
+      'a command removes the next job of a scheduler',
+      'jobs/store/changes/changes.ts',
+      'if (by !== undefined && status.fields?.[NEXT_RUN] && !isFinished(status))',
+      'if (by !== undefined && status.fields?.[NEXT_RUN] && isFinished(status))',
+    ),
+  ),
+  foundByTest(
+    'test/bullmq/schedulers.cluster.test.ts',
+    mutation(
+      'only a worker of BullMQ keeps a scheduler going',
+      'jobs/workers/assigner.ts',
+      'window === undefined && status.fields?.[NEXT_RUN]',
+      'window === undefined && status.fields?.never',
+    ),
+  ),
 ]

@@ -9,6 +9,11 @@ export async function onceApplied<Response extends { readonly pending?: AwaitedF
   groupId: string,
   { pending, ...response }: Response,
 ): Promise<Omit<Response, 'pending'>> {
-  await awaitFlow(pending, body => client.call(routes.awaitFlow, { params: { groupId }, body }), timeoutMs)
+  await awaitFlow(
+    pending,
+    body => client.call(routes.awaitFlow, { params: { groupId }, body }),
+    timeoutMs,
+    performance,
+  )
   return response
 }

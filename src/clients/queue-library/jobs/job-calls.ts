@@ -74,9 +74,13 @@ export class JobCalls {
       return isOfHandler && response.pending?.isStuck ? {} : response
     }
     if (isOfHandler && pending?.isStuck) return
-    await awaitFlow(pending, ask, isOfHandler ? Number.POSITIVE_INFINITY : this.#nodes.timeoutMs).catch(
-      ({ code, message, cause }) =>
-        Promise.reject(new QueueError(code, message, { mayBeStored: true, runId, cause })),
+    await awaitFlow(
+      pending,
+      ask,
+      isOfHandler ? Number.POSITIVE_INFINITY : this.#nodes.timeoutMs,
+      performance,
+    ).catch(({ code, message, cause }) =>
+      Promise.reject(new QueueError(code, message, { mayBeStored: true, runId, cause })),
     )
   }
 

@@ -75,7 +75,7 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
     after = done.next
     const ask = (awaited: { readonly awaited: AwaitedChange }) =>
       askAbout(context, groupId, requestOf(routes.awaitFlowAtStorage, { params: { groupId }, body: awaited }))
-    await awaitFlow(done.pending, ask, 0).catch(({ message }) =>
+    await awaitFlow(done.pending, ask, 0, { now: () => context.clock.monotonic() }).catch(({ message }) =>
       Promise.reject(new DmqError('COMMIT_TIMEOUT', message)),
     )
   }

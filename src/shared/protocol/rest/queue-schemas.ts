@@ -26,7 +26,7 @@ export const CreateQueueBody = Type.Object(
     ),
     from: Type.Optional(From),
     takesOver: flag(
-      'true: a share group with this name becomes the queue, for good. Left out: that is refused',
+      'true: a share group with this name becomes the queue permanently. Left out: that is refused',
     ),
     ...settingFields('about'),
     track: flag('it has no effect: every job has a status'),

@@ -165,7 +165,7 @@ export function takeOrder(
   { type, id, token, round = 0, reach, serial }: Order,
   leftOf: LeftOf,
 ): FlowResult {
-  const noteName = `dmq order ${from} ${token} ${serial}`
+  const noteName = `dmq:order ${from} ${token} ${serial}`
   const note = transaction.note(noteName)
   if (note !== undefined) return askBelow(transaction, note, leftOf)
   const known = childOf(transaction, id, { queue: from, token })

@@ -106,7 +106,8 @@ export class PendingChanges {
   #narrowed(awaited: AwaitedChange): AwaitedChange {
     if (awaited.upTo === undefined || !this.#parts.isKnown()) return awaited
     const { upTo: _, ...rest } = awaited
-    const [families, reports] = [this.#familiesOf(awaited), this.#reportsOf(awaited)]
+    const families = this.#familiesOf(awaited)
+    const reports = this.#reportsOf(awaited)
     return families.length + reports.length > this.#store.steps.named
       ? awaited
       : { ...rest, families, reports }

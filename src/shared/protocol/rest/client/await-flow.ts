@@ -13,14 +13,15 @@ export async function awaitFlow(
   first: Pending | undefined,
   ask: (body: { readonly awaited: AwaitedChange }) => Promise<AwaitedFlow>,
   patienceMs: number,
+  clock: { now(): number },
 ): Promise<void> {
-  let movedAt = performance.now()
+  let movedAt = clock.now()
   for (let pending = first; pending !== undefined;) {
     const { awaited, count, fault, isStuck, isForbidden }: Pending = pending
     if (isForbidden) throw incomplete(`but not all of it may be done: ${fault}`)
     if (
       fault !== undefined &&
-      performance.now() - movedAt >= (isStuck ? Math.min(STUCK_MS, patienceMs) : patienceMs)
+      clock.now() - movedAt >= (isStuck ? Math.min(STUCK_MS, patienceMs) : patienceMs)
     )
       throw incomplete(`but ${counted(count, 'job')} of its flow did not hear of it: ${fault}. ${GOES_ON}`)
     const response = await ask({ awaited }).catch(cause => {
@@ -30,7 +31,7 @@ export async function awaitFlow(
       )
     })
     pending = response.pending
-    if (fault === undefined || pending?.count !== count) movedAt = performance.now()
+    if (fault === undefined || pending?.count !== count) movedAt = clock.now()
   }
 }
 

@@ -212,5 +212,5 @@ export function putOrderNote(transaction: OpenTransaction, name: string, value: 
 
 /** This note has a queue with descendants that the last order for a family was not allowed to reach. */
 export function unreachedName(family: number): string {
-  return `dmq unreached ${family}`
+  return `dmq:unreached ${family}`
 }

@@ -59,7 +59,7 @@ test('a retry opens each link but a completed one, in a new round, and its paren
 test('a parent that is retried does not run before all its failed links are open again', () => {
   const children = { ...newFamily(1, 'e'), open: 1, ignored: 1, isRetrying: true }
   const parent = { id: 'p', list: 'blocked', priority: 0, run: 'e.1', children } as Status
-  const moment = { now: 0, sequence: 2, run: 'e.2' } as Moment
+  const moment = { now: 0, sequence: 2, run: 'e.2', rules: {} } as Moment
   const before = linkWith('ignore')
   const after = linkAfter(before, { outcome: 'completed' })
   const { status } = afterLinkChange(parent, { type: 'linkChange', before, after }, moment)

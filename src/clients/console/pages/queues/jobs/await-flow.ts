@@ -10,6 +10,11 @@ export async function onceApplied<Response extends { readonly pending?: Pending 
   queue: string,
   response: Response,
 ): Promise<Response> {
-  await awaitFlow(response.pending, body => write(routes.awaitFlow, { ...ofGroup(queue), body }), PATIENCE_MS)
+  await awaitFlow(
+    response.pending,
+    body => write(routes.awaitFlow, { ...ofGroup(queue), body }),
+    PATIENCE_MS,
+    performance,
+  )
   return response
 }
