@@ -483,3 +483,45 @@ test('a worker of a queue needs no more than --work, and no queue or filter is p
   const { err } = await runCommand(['config', 'set', '--group', 'mails', 'dmq.share.where=pay > 1'], { env })
   assert.match(err, /TOPIC_AUTHORIZATION_FAILED/)
 })
+
+test('a queue that is made again beside its kept log does not read the same events again', async () => {
+  const before = await create('remade')
+  await write('remade', 1, 2)
+  await until('they are jobs', async () => (await before.counts()).available === 2)
+  await dmq('queue', 'delete', 'remade', '--keep-topics', '--yes')
+  await write('remade', 3)
+  assert.deepEqual(await valuesOf(await create('remade')), [1, 2, 3])
+})
+
+test('the id of a delayed record takes no send of a further queue', async () => {
+  await create('owner')
+  const further = await create('second-team', { topic: 'owner' })
+  await scene.cluster.produce('owner', { value: '1', headers: { 'dmq-job-id': 'order-1' } })
+  await until('it is a job', async () => (await further.counts()).available === 1)
+  await further.send(2, { id: 'order-1' })
+  assert.deepEqual(await valuesOf(further), [1, 2])
+})
+
+test('events that are purged by their key stay so when keyBy changes', async () => {
+  const queue = await create('rekeyed', { keyBy: 'tenant' })
+  await write('rekeyed', ...numbers(READY_MAX + 100).map(n => ({ tenant: n === 0 ? 'b' : 'a', user: 'a' })))
+  await queue.purge({ key: 'a' })
+  await create('rekeyed', { keyBy: 'other' })
+  assert.deepEqual(await valuesOf(queue), [{ tenant: 'b', user: 'a' }])
+})
+
+test('a purge counts the events that it drops behind an open transaction', async t => {
+  const queue = await create('unsure')
+  const producer = clientOf(scene.cluster.brokers).producer({
+    transactionalId: 'open',
+    maxInFlightRequests: 1,
+  })
+  await producer.connect()
+  t.after(() => producer.disconnect())
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: 'unsure', messages: [{ value: '1' }] })
+  await write('unsure', 2, 3)
+  assert.equal(await queue.purge(), 3)
+  await transaction.commit()
+  assert.deepEqual(await valuesOf(queue), [])
+})

@@ -1,5 +1,6 @@
 // Stores the job of an event. It is never a duplicate, and replaces nothing: the cursor has decided that it is new.
 
+import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
@@ -10,6 +11,7 @@ import { dataOfRecord, factsOfRecord, mayBeId } from '../store/changes/record-jo
 import { carryOut, keyHashOf } from '../store/changes/steps.ts'
 import { type JobTest, searchedIn } from '../store/job-filter.ts'
 import { headerText } from '../store/job-id.ts'
+import type { Store } from '../store/store.ts'
 import type { Transaction } from '../store/transaction.ts'
 import type { EventJob } from './event-job.ts'
 import type { Event } from './topics.ts'
@@ -53,10 +55,21 @@ export function addEvent(
 /** The id of a delayed record names its job, unless another has it. Any producer may have copied that header. */
 function freeIdOf(transaction: Transaction, { headers }: EventJob, runId: string): string {
   const given = headerText(headers, SCHEDULE_HEADERS.id)
-  if (given !== undefined && mayBeId(given) && transaction.status(given) === undefined) return given
+  if (
+    given !== undefined &&
+    sharesIds(transaction.store) &&
+    mayBeId(given) &&
+    transaction.status(given) === undefined
+  )
+    return given
   let id = runId
   while (transaction.status(id) !== undefined) id = `${runId}~${transaction.count('lastTurn')}`
   return id
+}
+
+/** The senders of a further queue know nothing of the ids in its topic, and would lose a send as a duplicate. Those of an older release wrote there. */
+function sharesIds({ source, queue, rules }: Store): boolean {
+  return source?.name === queue || isSwitched(rules.subscription!.from)
 }
 
 /** A dead letter without the bytes would pass for that of a tombstone. */

@@ -14,8 +14,13 @@ export type Replay = {
   readonly ends: Offsets
   readonly gates: readonly Offsets[]
 }
-/** It skips the matching events before `ends`, and those of the replays up to `generation`. */
-type Purge = { readonly filter: DeadFilter; readonly ends: Offsets; readonly generation: number }
+/** It skips the matching events before `ends`, and those of the replays up to `generation`. `keyBy`: what gave their keys then. */
+export type Purge = {
+  readonly filter: DeadFilter
+  readonly ends: Offsets
+  readonly generation: number
+  readonly keyBy?: string | undefined
+}
 
 export type Cursor = {
   /** The config with which it has begun. */
@@ -188,24 +193,27 @@ export function moved(cursor: Cursor, moves: readonly Move[]): Cursor {
 }
 
 /** Skips the events before `ends`, and those of all replays. With a filter only the matching ones, once they are reached. */
-export function purged(cursor: Cursor, ends: Offsets, filter: DeadFilter | undefined): Cursor {
+export function purged(
+  cursor: Cursor,
+  ends: Offsets,
+  filter: DeadFilter | undefined,
+  keyBy?: string,
+): Cursor {
   if (filter !== undefined)
     return tidied({
       ...cursor,
-      purges: [...cursor.purges, { filter, ends, generation: cursor.lastGeneration }],
+      purges: [...cursor.purges, { filter, ends, generation: cursor.lastGeneration, keyBy }],
     })
   const next = cursor.next.map((one, i) => Math.max(one, ends[i] ?? 0))
   const epochs = cursor.epochs.map((epoch, i) => (next[i] === cursor.next[i] ? epoch : NO_EPOCH))
   return tidied({ ...cursor, next, epochs, lost: next.map(() => 0), replays: [] })
 }
 
-/** Returns the filters of the purges that have come after an event, and before its job. */
-export function purgesOf(cursor: Cursor, { partition, replay }: Lane, offset: number): DeadFilter[] {
-  return cursor.purges
-    .filter(({ ends, generation }) =>
-      replay === null ? offset < (ends[partition] ?? 0) : replay <= generation,
-    )
-    .map(({ filter }) => filter)
+/** Returns the purges that have come after an event, and before its job. */
+export function purgesOf(cursor: Cursor, { partition, replay }: Lane, offset: number): Purge[] {
+  return cursor.purges.filter(({ ends, generation }) =>
+    replay === null ? offset < (ends[partition] ?? 0) : replay <= generation,
+  )
 }
 
 /** A replay ends at the cursor: the later events get their first jobs anyway. */

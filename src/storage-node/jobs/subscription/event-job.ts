@@ -72,6 +72,13 @@ export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: S
   return tooLarge(job) === null ? job : undecoded(tooLarge(job)!)
 }
 
+/** Returns the job of an event with the key that another `keyBy` gives it. */
+export function keyedBy(keyBy: string, event: Event, job: EventJob): EventJob {
+  const path = keyBy === '' ? null : pathIn(keyBy)
+  const json = path === null || job.value === null ? null : parsedJson(job.value.toString())
+  return { ...job, key: path === null ? event.key : keyIn(fieldAt(json, path)) }
+}
+
 function tooLarge(job: Pick<Event, 'key' | 'value' | 'headers'>): string | null {
   const bytes = contentBytes(job)
   return bytes <= STATUS_LIMITS.jobBytes

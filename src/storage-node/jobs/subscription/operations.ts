@@ -31,18 +31,20 @@ export async function skipUnread(
       'LEADER_NOT_AVAILABLE',
       `${store.queue} is still taking over the jobs that were in its topic, and waits for those that run there. Try again`,
     )
+  const stable = await topics.offsetsAt(topic, 'committed')
   const ends = await topics.offsetsAt(topic, 'end')
   const before = await change(subscription, topic, latest => {
-    const next = purged(latest, ends, filter)
+    const next = purged(latest, ends, filter, store.rules.subscription!.keyBy)
     if (JSON.stringify(next.purges).length <= PURGES_LENGTH_MAX) return next
     throw new DmqError(
       'OVERLOADED',
       `${store.queue} has yet to read past the events of ${latest.purges.length} earlier purges. Let its workers catch up, or purge without a filter`,
     )
   })
-  return (
-    sumOf(leftOf(before.replays, before.next.length)) + (await countBetween(store, topic, before.next, ends))
-  )
+  // Behind an open transaction, no leader can tell yet which offsets will be events.
+  const unsure = sumOf(ends.map((end, i) => Math.max(0, end - Math.max(stable[i]!, before.next[i] ?? 0))))
+  const sure = await countBetween(store, topic, before.next, stable)
+  return sumOf(leftOf(before.replays, before.next.length)) + sure + unsure
 }
 
 /** Counts the committed records, as far as their leaders answer. */

@@ -9,8 +9,10 @@ import { withoutLimit } from '../store/capacity.ts'
 import { type JobTest, jobTestOf } from '../store/job-filter.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import { addEvent, isMatchOf } from './add-event.ts'
+import type { Purge } from './cursor.ts'
 import { type Cursor, moved, purgesOf, rangeOf, runIdAt } from './cursor.ts'
 import type { EventJob } from './event-job.ts'
+import { keyedBy } from './event-job.ts'
 import type { FetchedEvents } from './fetched-events.ts'
 import type { StoredCursor } from './stored-cursor.ts'
 import type { Event } from './topics.ts'
@@ -90,7 +92,10 @@ function takeEvent(
   if (job === null || standing === 'finished') return 'taken'
   const runId = runIdAt(cursor, lane, event.offset)
   const purges = cursor.purges.length === 0 ? [] : purgesOf(cursor, lane, event.offset)
-  if (purges.some(filter => isMatchOf(testOf(filter), event, job, runId))) return 'taken'
+  const { keyBy: present } = transaction.store.rules.subscription!
+  const isPurgedBy = ({ filter, keyBy = present }: Purge): boolean =>
+    isMatchOf(testOf(filter), event, keyBy === present ? job : keyedBy(keyBy, event, job), runId)
+  if (purges.some(isPurgedBy)) return 'taken'
   const turn = isReplay ? undefined : round.turnOf(event)
   if (turn === null || !round.allowed.has(event)) return 'heldUp'
   if (!transaction.isEmpty && transaction.isHalfFull) return 'noRoomInBatch'

@@ -89,6 +89,8 @@ export class StoredCursor {
     const partitions = topic.rows.length
     if (cursor?.from !== from) {
       const start = startIn(from)
+      // The log is kept from an earlier queue with this name, and has the jobs of the events that this has read.
+      if (start === 'earliest' && cursor?.topicId === topic.id) return { ...cursor, from }
       const { next, takeOver } =
         start === 'shareGroup'
           ? await beginTakeOver(this.#store, topic)
