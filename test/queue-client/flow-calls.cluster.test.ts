@@ -10,7 +10,7 @@ import { failureOf, HOUR_MS, Scene } from './scene.ts'
 const password = 'secret'
 const users = {
   root: { password, roles: ['admin'] },
-  clerk: { password, manage: ['allowed'] },
+  clerk: { password, manage: ['allowed', 'above', 'deleted'] },
 } as const
 
 let scene: Scene
@@ -147,4 +147,67 @@ test('under order by key, parents begin in the order of their release', async ()
   top.work(({ value }) => void ran.push(value))
   await until('all have run', async () => ran.length === 5)
   assert.deepEqual(ran, range(5))
+})
+
+test('a send waits for the children of a parent that has died of the first', async () => {
+  const [top, middle, bottom] = [await newQueue(), await newQueue(), await newQueue()]
+  await bottom.send('in the way', { id: 'taken' })
+  const leaves = range(60).map(
+    (value): NewChild => ({ queue: bottom, value, ...(value === 0 && { id: 'taken' }) }),
+  )
+  await top.send('root', { children: [{ queue: middle, value: 'middle', children: leaves }] })
+  assert.equal(await unfinishedIn(bottom), 60)
+})
+
+test('a removal or a cancel that comes during a removal waits for that', async () => {
+  for (const isCancel of [false, true]) {
+    const { top, middle, bottom } = await newFlow()
+    const [first] = await middle.jobs()
+    const [queue, id] = isCancel ? [middle, first!.id!] : [top, 'root']
+    const removing = queue.remove(id)
+    await until('it is gone', async () => (await queue.job(id)) === null)
+    await (isCancel ? top.cancelFlow('root') : as('root').queue(top.name).remove('root'))
+    assert.equal(await unfinishedIn(bottom), 0)
+    await removing
+  }
+})
+
+test('a retry fails also if the parents that wait for a missing queue differ in size', async () => {
+  const [top, middle, bottom] = [await newQueue(), await newQueue(), await newQueue()]
+  const children = [1, 2, 3].map(size => ({
+    queue: middle,
+    value: size,
+    children: range(size).map(value => ({ queue: bottom, value })),
+  }))
+  await top.send('root', { id: 'root', children })
+  await top.cancelFlow('root')
+  await dmq('queue', 'delete', bottom.name, '--yes')
+  assert.match((await failureOf(top.retry('root'))).message, /but 6 jobs of its flow did not hear of it/)
+
+  // The flow that is stuck fails no redrive of others.
+  const worker = middle.work(() => Promise.reject(new Reject('no')), quietly)
+  await top.sendMany(range(5).map(value => ({ value, children: [{ queue: middle, value }] })))
+  await until('their parents are dead', async () => (await top.counts()).dead === 5)
+  await worker.stop()
+  assert.match(await dmq('queue', 'redrive', top.name), /^5 jobs redriven/)
+})
+
+test('who may manage a queue that is deleted can cancel a flow with children there', async () => {
+  for (const name of ['above', 'deleted']) await scene.createQueue(name)
+  const above = as('clerk').queue('above')
+  await as('root')
+    .queue('above')
+    .send('root', { id: 'root', children: [{ queue: 'deleted', value: 1 }] })
+  await dmq('queue', 'delete', 'deleted', '--yes')
+  assert.equal(await above.cancelFlow('root'), true)
+})
+
+test('close waits for the send of a flow', async () => {
+  const [top, bottom] = [await newQueue(), await newQueue()]
+  const connection = as('root')
+  const children = range(60).map(value => ({ queue: bottom.name, value }))
+  const sending = connection.queue(top.name).send('root', { children })
+  await connection.close()
+  assert.equal(await unfinishedIn(bottom), 60)
+  await sending
 })

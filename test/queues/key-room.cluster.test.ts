@@ -110,10 +110,10 @@ describe('the room of a key for the children of other queues', () => {
     )
     const request = { client: { id: 'sender', request: 1 }, changes: [flowOf('a')] }
     const ask = async () => (await scene.atStorage('POST', '/queues/back-up/tracked/change', request)).results
-    await ask()
+    const first = await ask()
     await lower.until({ a1: 'waiting' })
     await scene.accept('back', await scene.take('back', 2))
-    assert.deepEqual(await ask(), [{ id: 'a' }])
+    assert.deepEqual(await ask(), [{ id: 'a', runId: first[0].runId }])
     assert.deepEqual(await send('bac'), ['b', 'a', FULL])
     assert.deepEqual(await upper.states('c'), [undefined])
     assert.equal(await fill(), 4)

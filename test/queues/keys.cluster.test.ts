@@ -217,7 +217,7 @@ describe('the keys of a queue', () => {
     const { scene } = shared
     const queue = await newQueue('coming', { maxJobsPerKey: 7 })
     const deaf = t.mock.method(Inbox.prototype, 'take', () => Promise.reject(new NotLeaderOrNotReady()))
-    for (const id of 'ab') assert.deepEqual(await queue.change([flowIn('coming', id)]), [{ id }])
+    for (const id of 'ab') assert.deepEqual(outcomesOf(await queue.change([flowIn('coming', id)])), [id])
     assert.deepEqual(outcomesOf(await queue.change([flowIn('coming', 'c')])), ['KEY_IS_FULL'])
     await queue.bounce()
     assert.deepEqual(outcomesOf(await queue.send('kk')), ['k0', 'KEY_IS_FULL'])

@@ -79,7 +79,7 @@ describe('rights on flows', () => {
     assert.match(`${error?.message}`, /READ.*lower\.scheduled/)
   })
 
-  test('a removal spares what a handler has added to a queue that the caller may not manage', async () => {
+  test('a removal spares what a handler has added to a queue that the caller may not manage, and says so', async () => {
     const [upper, lower] = [as('root'), as('root', 'lower')]
     await upper.send(0, { id: 'top', children: [{ id: 'middle', value: 0, delay: '1d' }] })
     await until('the child is there', () => upper.job('middle'))
@@ -87,11 +87,7 @@ describe('rights on flows', () => {
     await ask('root', 'POST', 'storage/queues/upper/tracked/change', {
       changes: [{ attach: { id: 'middle', descendants } }],
     })
-    await as('manager').remove('top')
-    await until(
-      'its descendant in the same queue is gone',
-      async () => (await ask('root', 'GET', 'metadata/queues/upper')).tracked.waiting === 0,
-    )
+    await assert.rejects(as('manager').remove('top'), /descendants in the queue lower are left/)
     assert.deepEqual([await upper.job('below'), (await lower.job('below'))?.phase], [null, 'available'])
   })
 

@@ -115,6 +115,7 @@ export class ClusterConnection implements Connection, Shared {
     this.#isClosed = true
     for (const tracked of this.#tracked.values()) tracked.close()
     await Promise.all(this.#senders.values().map(sender => sender.draining))
+    await Promise.allSettled(this.#tracked.values().flatMap(({ calls }) => calls.applying))
     this.nodes.close()
   }
 

@@ -25,11 +25,10 @@ export async function removeJob(queue: NamedQueue, which: WhichJob): Promise<boo
       await askQueue(queue, routes.removeJobAtStorage, { body: positionOf(which) }),
     )
   } catch (error) {
-    const { code, mayBeStored } = error as QueueError
-    if (code !== 'UNKNOWN_JOB') throw error
-    // An attempt whose response was lost may have removed it, and its descendants may still be there.
+    if ((error as QueueError).code !== 'UNKNOWN_JOB') throw error
+    // An earlier call may have removed it, and its descendants may still be there.
     const { calls } = queue.shared.tracked(queue.name)
-    if (mayBeStored) await calls.applied(await calls.pending({}))
+    await calls.applied(await calls.pending({}))
     return false
   }
 }

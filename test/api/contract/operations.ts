@@ -86,6 +86,7 @@ const WITHOUT_BODY = [
   ...['drain', 'decommission'].map(what => `POST /api/v1/metadata/brokers/{brokerId}/${what}`),
   'POST /api/v1/storage/schema-registry/clear',
   'POST /api/v1/storage/bucket-check',
+  'POST /api/v1/storage/share-groups/{groupId}/resume',
   'POST /api/v1/storage/schedules/{topic}/cancel-records',
   'POST /api/v1/metadata/tiers/claim',
 ]

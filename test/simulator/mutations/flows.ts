@@ -26,8 +26,8 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mutation(
     'the response to an earlier add confirms a link',
     'jobs/flows/outbox.ts',
-    'else if (isLatest(sent)) this.#delete(sent.high)',
-    'else this.#delete(sent.high)',
+    'else if (isLatest(sent)) this.due.delete(sent.high)',
+    'else this.due.delete(sent.high)',
   ),
   foundByTest(
     TEST,

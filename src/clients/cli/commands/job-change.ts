@@ -101,6 +101,7 @@ async function changeMany(session: Session, groupId: string, change: Change): Pr
   const { changed, spared, cancelled, flows, idTaken } = await changeMatches(session, groupId, change)
   const lines = [
     `${counted(changed, 'job')} ${dryRun ? 'would be ' : ''}${DONE[action]}`,
+    ...(dryRun && action === 'retry' && changed > 0 ? ['except those whose ids a unique job has taken'] : []),
     ...(spared === 0
       ? []
       : [

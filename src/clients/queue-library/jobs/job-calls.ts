@@ -22,6 +22,8 @@ const OUTAGE_PAUSE_MS = 200
 /** The requests about the jobs of one queue. Changes are carried out once each, and in the order of their calls. */
 export class JobCalls {
   readonly sender: Sender
+  /** The waits for flows that are under way. */
+  readonly applying = new Set<Promise<unknown>>()
   readonly #nodes: Nodes
   /** Those without a request under way. */
   readonly #clients: { readonly id: string; request: number }[] = []
@@ -74,14 +76,21 @@ export class JobCalls {
       return isOfHandler && response.pending?.isStuck ? {} : response
     }
     if (isOfHandler && pending?.isStuck) return
-    await awaitFlow(
+    const applying = awaitFlow(
       pending,
       ask,
       isOfHandler ? Number.POSITIVE_INFINITY : this.#nodes.timeoutMs,
       performance,
-    ).catch(({ code, message, cause }) =>
-      Promise.reject(new QueueError(code, message, { mayBeStored: true, runId, cause })),
     )
+    this.applying.add(applying)
+    try {
+      await applying
+    } catch (error) {
+      const { code, message, cause } = error as QueueError
+      throw new QueueError(code, message, { mayBeStored: true, runId, cause })
+    } finally {
+      this.applying.delete(applying)
+    }
   }
 
   async pending(body: { readonly awaited?: AwaitedChange }, signal?: AbortSignal): Promise<AwaitedFlow> {

@@ -104,7 +104,7 @@ export class Results {
         const all = ids.map(id => [...(this.#waiters.get(id) ?? [])])
         for (const id of ids) this.#unchecked.delete(id)
         const { jobs } = await throughOutages(
-          () => this.#calls.read({ ids, withNamesakes: true }),
+          () => this.#calls.read({ ids, withNamesakes: true, withSuccessors: true }),
           this.#following.hangUp.signal,
         )
         for (const id of ids.slice(jobs.length)) this.#unchecked.add(id)

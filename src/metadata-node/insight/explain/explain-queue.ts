@@ -208,7 +208,7 @@ export function stoppedSchedulers(queue: QueueRow): Finding[] {
   const { stopped = [] } = queue.schedule ?? {}
   if (stopped.length === 0) return []
   const what = `the job scheduler ${stopped.map(contentText).join(', ')} of ${shownName(queue)} has no next job, and will not run again`
-  const remedy = advice`call upsertJobScheduler for it again, as a restart of its application may do. If it is needed no more: ${command('cron delete', queue, ['NAME'])}`
+  const remedy = advice`call upsertJobScheduler for it again, as a restart of its application may do. If it is needed no more: ${command('cron delete', queue, [stopped.length === 1 ? stopped[0]! : 'NAME'])}`
   return [finding('SCHEDULER_STOPPED', what, { remedy })]
 }
 

@@ -54,6 +54,7 @@ export const changeMany = toSchedule(
     spared: number,
     idTaken: number,
     relatives: Type.Array(Relatives),
+    tooLarge: Type.Optional(Type.Object({ count: number, reason: Type.String() })),
     pending: Type.Optional(Pending),
   }),
 )

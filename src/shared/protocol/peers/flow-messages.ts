@@ -58,7 +58,9 @@ const Report = Type.Object({
   /** With it the report says nothing of its child, and is only passed up. */
   probe: optional(Type.Object({ queue: text, id: text, token: text, hops: number })),
 })
-const FlowItem = Type.Union([Add, Order, Report])
+/** Asks whether the links of a child's family have taken effect. It changes nothing. */
+const Ask = Type.Object({ type: Type.Literal('ask'), family: number })
+const FlowItem = Type.Union([Add, Order, Report, Ask])
 export type FlowItem = Static<typeof FlowItem>
 
 /** The links of a family that have yet to take effect. */
@@ -67,13 +69,13 @@ export type Left = Static<typeof Left>
 
 /**
  * `missing`: there is no such child. `later`: it is to be sent again; `full` says why, if that may take long. `refused`: for good.
- * `below`: the child has it, and it is to be sent again until its descendants have too. `unreached`: done, except in this queue.
+ * `below`: the child has it, and not all its descendants. An order is sent again, and of an add the `family` is asked about. `unreached`: done, except in this queue.
  */
 const FlowResult = Type.Union([
   Type.Enum(['done', 'missing', 'later']),
   Type.Object({ full: text }),
   Type.Object({ refused: text }),
-  Type.Object({ below: Left }),
+  Type.Object({ below: Left, family: optional(number) }),
   Type.Object({ unreached: text }),
 ])
 export type FlowResult = Static<typeof FlowResult>

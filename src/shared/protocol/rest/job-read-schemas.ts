@@ -36,6 +36,9 @@ export const ReadBody = Type.Object(
     withNamesakes: flag(
       'true: an id means an unfinished job that was sent with it, or else the newest. Left out: only the one that has it now',
     ),
+    withSuccessors: flag(
+      'true, beside withNamesakes: a job that waits to get the id comes before the one that has it',
+    ),
     withData: flag('true: with key, value and headers'),
     priorities: optional(
       Type.Array(Priority, { maxItems: LIMITS.page, description: 'counts the jobs that wait with each' }),

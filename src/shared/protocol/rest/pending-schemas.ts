@@ -10,9 +10,10 @@ export const AwaitedChange = object('names what is waited for. Pass it on unchan
   families: numbers('the sets of children that are to hear of the change'),
   reports: numbers('the reports that parents are to get'),
   upTo: optional(
-    object('also all older ones', {
+    object('also all that were stored in a stretch of the log', {
+      from: whole('its first offset'),
+      end: whole('the offset behind it'),
       family: whole('the last set of children'),
-      offset: whole('of the first report that is not meant'),
     }),
   ),
   removes: flag('true: the change takes jobs away, so a queue that is deleted has nothing to hear'),

@@ -12,6 +12,7 @@ import { hasKind } from '../log/job-keys.ts'
 import type { Status } from '../rules/status.ts'
 import { awaitedSince, awaitedTogether } from '../store/changes/awaited.ts'
 import { move } from '../store/changes/changes.ts'
+import { tooLarge } from '../store/changes/requests.ts'
 import { carryOut } from '../store/changes/steps.ts'
 import { isAwaited } from '../store/changes/tell-parent.ts'
 import type { Move } from '../store/effects.ts'
@@ -40,6 +41,8 @@ type Walk = {
   next: number
   spared: number
   idTaken: number
+  /** Jobs whose change fits into no write. */
+  tooLarge: number
   /** Of a dry run. The others store theirs with the changes that it counts. */
   readonly tally: Tally
   readonly relatives: Relatives[]
@@ -104,12 +107,16 @@ export class BulkChanges {
       left: walk.size - walk.next,
       spared: walk.spared,
       idTaken: walk.idTaken,
+      ...(walk.tooLarge > 0 && {
+        tooLarge: { count: walk.tooLarge, reason: tooLarge(store).error!.message },
+      }),
       relatives: walk.relatives,
     }
   }
 
   async #pendingOf({ walk, wanted, boundary }: Run): Promise<Pending | undefined> {
-    const awaited = walk.awaited ?? this.#pending.all(wanted.action === 'retry', boundary.sequence)
+    const awaited =
+      walk.awaited ?? this.#pending.since(boundary.offset, wanted.action === 'retry' ? boundary.sequence : 0)
     await this.#pending.wait(awaited, true)
     return this.#pending.pendingOf(awaited)
   }
@@ -150,6 +157,7 @@ export class BulkChanges {
       size: selection.size,
       next: 0,
       spared: 0,
+      tooLarge: 0,
       idTaken: 0,
       tally: {},
       relatives: [],
@@ -172,6 +180,7 @@ export class BulkChanges {
       )
       if (!transaction.keepIfItFits(savepoint)) {
         if (!transaction.isEmpty) break
+        walk.tooLarge += 1
         continue
       }
       for (const move of transaction.effects.of('move', savepoint.effects)) walk.selection.follow(move)

@@ -7,6 +7,8 @@ import type { Store } from '../store/store.ts'
 
 /** Up to so many jobs are found faster by their key than in a walk through all. */
 const SMALL_KEY = 5_000
+/** No row has this id. */
+const GONE = ''
 
 /** Rows of one list. `waitsForKey`: they could run but for their keys. */
 export type Part = {
@@ -63,6 +65,11 @@ export class Selection {
   follow(move: Move): void {
     if (this.#followed.has(move)) return
     this.#followed.add(move)
+    // Whichever job has had that row, and has not left it, is gone.
+    const [to] = hashOf('status', move.to)
+    const gone = this.#origins.get(move.to) ?? (this.#movedTo.has(to) ? undefined : to)
+    if (gone !== undefined) this.#movedTo.set(gone, GONE)
+    this.#origins.delete(move.to)
     const [from] = hashOf('status', move.from)
     // A row whose first job has left has a newer one.
     const origin = this.#origins.get(move.from) ?? (this.#movedTo.has(from) ? undefined : from)

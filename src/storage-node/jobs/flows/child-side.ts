@@ -18,6 +18,7 @@ import {
   giveOrder,
   putOrderNote,
   putReport,
+  removedName,
   report,
   reportName,
   unreachedName,
@@ -170,6 +171,9 @@ export function takeOrder(
   if (note !== undefined) return askBelow(transaction, note, leftOf)
   const known = childOf(transaction, id, { queue: from, token })
   if (known === undefined) {
+    const removed = transaction.note(removedName({ queue: from, token }))
+    const below = removed && leftOf(Number(removed.value), true)
+    if (below) return { below }
     const name = reportName({ parent: { queue: from, token }, id })
     return transaction.row('report', name) === undefined ? 'missing' : 'done'
   }

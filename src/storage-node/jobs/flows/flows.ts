@@ -129,8 +129,8 @@ export class Flows {
       outboxes.add(outbox)
     }
     for (const outbox of outboxes)
-      if (outbox.error === null) void outbox.routine.run()
-      else outbox.routine.runWithin(WATCH_MS)
+      if (outbox.isCutOff) outbox.routine.runWithin(WATCH_MS)
+      else void outbox.routine.run()
   }
 
   /** Resolves when the links of deleted parents are gone, and all other orders are carried out. */

@@ -2,7 +2,7 @@ import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-m
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import { branchBelow } from '../rules/family.ts'
-import { isFinished } from '../rules/status.ts'
+import { isCancelled } from '../rules/status.ts'
 import { capacityCheck, spareRowsOf } from '../store/capacity.ts'
 import type { ChangeContext, NewParent, Staged } from '../store/changes/children.ts'
 import { asNewParent } from '../store/changes/children.ts'
@@ -59,7 +59,7 @@ export class Inbox {
   #resultOf(taken: Taken): FlowResult {
     if (typeof taken !== 'object' || !('family' in taken)) return taken
     const below = this.#parts.leftOf(taken.family, false)
-    return below === null ? 'done' : { below }
+    return below === null ? 'done' : { below, family: taken.family }
   }
 
   async #takeAll(request: Carried, results: Map<FlowItem, Taken>): Promise<void> {
@@ -103,11 +103,11 @@ export class Inbox {
       }
       await takeEach(small)
       small = []
-      const above = (item as Item<'add'>).parent
+      const { id, parent: above } = item as Item<'add'>
       const parent = (transaction: Transaction): NewParent | undefined =>
-        childOf(transaction, item.id, { queue: from, token: above.token })
+        childOf(transaction, id, { queue: from, token: above.token })
           ? undefined
-          : asNewParent(item.id, job!, branchBelow(above))
+          : asNewParent(id, job!, branchBelow(above))
       await staging.with({ descendants, parent, spareRows: spareRowsOfParents(store) }, staged =>
         takeEach([item], staged),
       )
@@ -126,12 +126,13 @@ export class Inbox {
 
   #takeOne(transaction: Transaction, from: string, item: FlowItem, context: ChangeContext): Taken {
     if (item.type === 'report') return takeReport(transaction, from, item, this.#parts.isConfirmed)
+    if (item.type === 'ask') return { family: item.family }
     if (item.type !== 'add') return takeOrder(transaction, from, item, this.#parts.leftOf)
     const result = takeChild(transaction, from, item, context)
     if (result !== 'done' || item.isOrphan || item.jobs?.length === 1) return result
     const child = childOf(transaction, item.id, { queue: from, token: item.parent.token })
-    // The report of a finished child waits for this response.
-    return child?.children === undefined || isFinished(child) ? result : { family: child.children.number }
+    // The order of a cancel has waited for its descendants, as far as their queues exist.
+    return child?.children === undefined || isCancelled(child) ? result : { family: child.children.number }
   }
 }
 

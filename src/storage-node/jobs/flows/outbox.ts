@@ -6,7 +6,7 @@ import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { logOfQueue, mayGetLog } from '../log/log-of-queue.ts'
 import type { Routine } from '../log/routine.ts'
-import { familyOf, isLive } from '../rules/table/link-rows.ts'
+import { familyOf, isLeaving, isLive } from '../rules/table/link-rows.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
 import { dropReport } from '../store/changes/flow-rows.ts'
@@ -14,9 +14,9 @@ import { eraOf } from '../store/counters.ts'
 import type { Outgoing } from '../store/effects.ts'
 import type { Reader } from '../store/reader.ts'
 import type { Store } from '../store/store.ts'
+import { type DueRow, DueRows } from './due-rows.ts'
 import type { Carried, CarryResponse } from './inbox.ts'
 import { afterResponse, itemOfLink, itemOfReport } from './items.ts'
-import { together } from './pending.ts'
 
 const BYTES_USUAL = 512 * 1024
 const RETRY_MS = { first: 2, max: 200 }
@@ -26,19 +26,12 @@ const ORPHANED_MS = 86_400_000
 export type Carry = (schedule: Topic, request: Carried) => Promise<CarryResponse | Unknown>
 
 /** A row as it was when its item was made. */
-type Sent = { readonly high: number; readonly entry: Entry; readonly offset: number; readonly item: FlowItem }
-type Entry = {
-  /** True: its child is thought to be missing. */
-  readonly withJobs: boolean
-  /** Of a link. 0: it is a report. */
-  readonly family: number
-  /** Of its row, when that became due. */
+type Sent = {
+  readonly high: number
+  readonly entry: DueRow
   readonly offset: number
-  /** True: its receiver has put it off. */
-  readonly isRepeat: boolean
+  readonly item: FlowItem
 }
-/** The links of one family that are due. `below`: what the last response has said of the descendants of one. */
-type Due = { count: number; below: Left | null }
 
 export type OutboxParts = {
   readonly carry: Carry
@@ -53,17 +46,17 @@ export type OutboxParts = {
  */
 export class Outbox {
   readonly routine: Routine
-  /** Why its queue does not take what is due; null: it does. */
-  error: string | null = null
-  #isStuck = false
+  readonly due = new DueRows()
+  /** Why the last request has failed as a whole. */
+  #failure: { readonly reason: string; readonly isStuck: boolean } | null = null
+  /** Why its queue has last put children off. */
+  #full: string | null = null
   readonly #store: Store
   readonly #parts: OutboxParts
   readonly #about: Outgoing['about']
   readonly #queue: string
-  /** By the first halves of the ids of their rows, in the order in which they are sent. */
-  readonly #due = new Map<number, Entry>()
-  readonly #families = new Map<number, Due>()
-  #repeats = 0
+  /** New rows and those that were put off take turns, so neither holds up the others. */
+  #wasFresh = false
   /** The requests in a row that have settled nothing. */
   #inVain = 0
   #sequence = 0
@@ -80,8 +73,18 @@ export class Outbox {
     this.routine = store.routine(store.broker.clock, () => this.#sendAll())
   }
 
+  /** Why its queue does not take what is due; null: it does. */
+  get error(): string | null {
+    return this.#failure?.reason ?? (this.due.putOff.size > 0 ? this.#full : null)
+  }
+
   get size(): number {
-    return this.#due.size
+    return this.due.size
+  }
+
+  /** True: no request gets through. */
+  get isCutOff(): boolean {
+    return this.#failure !== null
   }
 
   get isQueueMissing(): boolean {
@@ -93,68 +96,35 @@ export class Outbox {
     return this.#about === 'reports' && this.isQueueMissing
   }
 
+  /** True if an add, an order or a report with this row may be on its way. */
   has(high: number): boolean {
-    return this.#due.has(high)
+    const row = this.due.get(high)
+    return row !== undefined && row.below === undefined
   }
 
   add(high: number, withJobs: boolean): void {
     const row = this.#store.table.withHighHalf(high)
-    const family = row?.list === 'links' ? familyOf(row) : 0
-    this.#set(high, { withJobs, family, offset: row?.offset ?? 0, isRepeat: false })
+    const isLink = row?.list === 'links'
+    const place = { family: isLink ? familyOf(row) : 0, isLeaving: isLink && isLeaving(row) }
+    this.due.set(high, { withJobs, ...place, offset: row?.offset ?? 0 })
   }
 
-  #set(high: number, entry: Entry): void {
-    const due = this.#families.getOrInsertComputed(entry.family, () => ({ count: 0, below: null }))
-    due.count += 1
-    this.#delete(high)
-    this.#due.set(high, entry)
-    this.#repeats += Number(entry.isRepeat)
+  /** Returns what is left of some rows, with the reason if no request gets through. */
+  withFailure(left: Left | null): Left | null {
+    if (left === null || this.#failure === null) return left
+    return { ...this.#faultOf(this.#failure.reason), isStuck: this.#failure.isStuck, count: left.count }
   }
 
-  #delete(high: number): void {
-    const entry = this.#due.get(high)
-    if (entry === undefined) return
-    this.#due.delete(high)
-    this.#repeats -= Number(entry.isRepeat)
-    if (--this.#families.get(entry.family)!.count === 0) this.#families.delete(entry.family)
-  }
-
-  /** Those with links that are due. */
-  get families(): Iterable<number> {
-    return this.#families.keys()
-  }
-
-  leftOf(family: number): Left | null {
-    const due = this.#families.get(family)
-    return due === undefined ? null : together(this.#left(due.count), due.below)
-  }
-
-  leftAmong(highs: readonly number[]): Left | null {
-    const count = highs.reduce((sum, high) => sum + Number(this.#due.has(high)), 0)
-    return count === 0 ? null : this.#left(count)
-  }
-
-  #left(count: number): Left {
-    if (this.error === null) return { count }
-    return {
-      count,
-      fault: `the queue ${this.#queue} does not take it (${this.error})`,
-      isStuck: this.#isStuck,
-    }
-  }
-
-  /** Yields the rows that were due before the log had this offset. */
-  *before(offset: number): Generator<number> {
-    for (const [high, entry] of this.#due) if (entry.offset < offset) yield high
+  #faultOf(reason: string): Left {
+    return { count: 1, fault: `the queue ${this.#queue} does not take it (${reason})`, isStuck: true }
   }
 
   stop(): void {
-    this.#due.clear()
-    this.#families.clear()
+    this.due.clear()
   }
 
   async #sendAll(): Promise<number> {
-    while (this.#due.size > 0 && this.#store.schedule.isOurs) {
+    while (this.due.size > 0 && this.#store.schedule.isOurs) {
       const pauseMs = await this.#sendSome()
       this.#parts.moved()
       if (pauseMs > 0) return pauseMs
@@ -194,12 +164,11 @@ export class Outbox {
     }
     await this.#settle(all, results)
     const full = results.find(result => typeof result === 'object' && 'full' in result)
-    this.error = full?.full ?? null
-    this.#isStuck = true
+    if (full !== undefined || !this.#wasFresh) this.#full = full?.full ?? null
+    this.#failure = null
     this.#inVain = results.every(isPutOff) ? this.#inVain + 1 : 0
-    if (this.#inVain > 0 && full !== undefined) return RETRY_MS.max
-    // What waits for other queues must not hold up new rows behind it.
-    return this.#inVain === 0 || this.#due.size > this.#repeats ? 0 : backoffMs(RETRY_MS, this.#inVain - 1)
+    if (this.#inVain === 0 || this.due.fresh.size > 0) return 0
+    return full === undefined ? backoffMs(RETRY_MS, this.#inVain - 1) : RETRY_MS.max
   }
 
   async #waitForQueue(): Promise<number> {
@@ -215,9 +184,8 @@ export class Outbox {
     return this.#failed('there is no such queue')
   }
 
-  #failed(error: string, isStuck = true): number {
-    this.error = error
-    this.#isStuck = isStuck
+  #failed(reason: string, isStuck = true): number {
+    this.#failure = { reason, isStuck }
     return RETRY_MS.max
   }
 
@@ -226,14 +194,20 @@ export class Outbox {
     const store = this.#store
     const all: Sent[] = []
     let bytes = 0
-    for (const [high, entry] of [...this.#due.entries().take(store.steps.items)]) {
+    const { fresh, putOff } = this.due
+    this.#wasFresh = putOff.size === 0 || (fresh.size > 0 && !this.#wasFresh)
+    for (const [high, entry] of [...(this.#wasFresh ? fresh : putOff).entries().take(store.steps.items)]) {
       if (bytes >= BYTES_USUAL) break
+      if (entry.below !== undefined) {
+        all.push({ high, entry, offset: entry.offset, item: { type: 'ask', family: entry.below } })
+        continue
+      }
       const row = store.table.withHighHalf(high)
       const item = row && (await store.read(reader => this.#itemAt(reader, row, entry)))
       // Its large texts are read apart, and may be those of a later version.
       if (store.table.withHighHalf(high)?.offset !== row?.offset) break
       if (item === undefined) {
-        if (this.#due.get(high) === entry) this.#delete(high)
+        if (this.due.get(high) === entry) this.due.delete(high)
         continue
       }
       const own = JSON.stringify(item).length
@@ -245,7 +219,7 @@ export class Outbox {
   }
 
   /** Undefined: the other queue has nothing to hear. */
-  #itemAt(reader: Reader, row: Row, entry: Entry): FlowItem | undefined {
+  #itemAt(reader: Reader, row: Row, entry: DueRow): FlowItem | undefined {
     if (this.#about === 'reports') {
       const report = reader.valueAt<StoredReport>(row, 'report')
       return report && itemOfReport(reader, report)
@@ -256,16 +230,13 @@ export class Outbox {
 
   async #settle(all: readonly Sent[], results: readonly FlowResult[]): Promise<void> {
     const store = this.#store
-    const isLatest = ({ high, entry }: Sent): boolean => this.#due.get(high) === entry
-    const again = new Map<Sent, boolean>()
-    const belows = new Map<number, Left | null>()
+    const isLatest = ({ high, entry }: Sent): boolean => this.due.get(high) === entry
+    const again = new Map<Sent, DueRow>()
     const answered: (readonly [Sent, FlowResult])[] = []
     for (const [i, sent] of all.entries()) {
       const result = results[i]!
-      const below = typeof result === 'object' && 'below' in result ? result.below : null
-      if (isPutOff(result)) again.set(sent, sent.entry.withJobs && below === null)
-      else answered.push([sent, result])
-      belows.set(sent.entry.family, together(belows.get(sent.entry.family) ?? null, below))
+      if (isPutOff(result)) again.set(sent, this.#putOff(sent.entry, result))
+      else if (sent.item.type !== 'ask') answered.push([sent, result])
     }
     // It joins no other work, so the table has every change of its rows.
     await store.writeEach(answered, (transaction, [sent, result]) => {
@@ -276,17 +247,19 @@ export class Outbox {
       const stored = transaction.valueAt<StoredLink | StoredReport>(row, kind)
       if (stored === undefined) return
       if ('outcome' in stored) dropReport(transaction, stored)
-      else if (afterResponse(transaction, stored, sent.item, result) === 'needsJobs') again.set(sent, true)
+      else if (afterResponse(transaction, stored, sent.item, result) === 'needsJobs')
+        again.set(sent, { ...sent.entry, withJobs: true, left: undefined })
     })
     for (const sent of all)
-      if (isLatest(sent) && again.has(sent)) {
-        const withJobs = again.get(sent)!
-        this.#set(sent.high, { ...sent.entry, withJobs, isRepeat: sent.entry.withJobs || !withJobs })
-      } else if (isLatest(sent)) this.#delete(sent.high)
-    for (const [family, below] of belows) {
-      const due = this.#families.get(family)
-      if (due !== undefined) due.below = below
-    }
+      if (isLatest(sent) && again.has(sent)) this.due.set(sent.high, again.get(sent)!)
+      else if (isLatest(sent)) this.due.delete(sent.high)
+  }
+
+  #putOff(row: DueRow, result: FlowResult): DueRow {
+    if (typeof result === 'object' && 'below' in result)
+      return { ...row, left: result.below, below: result.family }
+    const isFull = typeof result === 'object' && 'full' in result
+    return { ...row, left: isFull ? this.#faultOf(result.full) : { count: 1 } }
   }
 }
 

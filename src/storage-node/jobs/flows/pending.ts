@@ -5,6 +5,7 @@
 import { timeoutOf } from '../../../shared/io/clock.ts'
 import type { Left } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { AwaitedChange, AwaitedFlow, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
+import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { orderName, unreachedName } from '../store/changes/flow-rows.ts'
 import type { Store } from '../store/store.ts'
 import type { StoredNote } from '../store/transaction.ts'
@@ -46,23 +47,45 @@ export class PendingChanges {
       ORDERS.some(type => store.rowOf('order', orderName({ type, family })))
     let left: Left | null = hasOrder ? NOT_KNOWN : null
     for (const outbox of this.#parts.links.values())
-      if (!(removes && outbox.isQueueMissing)) left = together(left, outbox.leftOf(family))
+      if (!(removes && outbox.isQueueMissing))
+        left = together(left, outbox.withFailure(outbox.due.leftOf(family)))
     return left
   }
 
-  /** Returns what names all changes up to now. Without `ofChildren`, it names only those of which parents have to hear. */
-  all(ofChildren: boolean, lastFamily: number): AwaitedChange {
-    const upTo = { family: ofChildren ? lastFamily : 0, offset: this.#store.schedule.held.end }
-    return { families: [], reports: [], upTo }
+  /** Returns what names all changes from an offset of the log up to now. `lastFamily` 0: only those of which parents have to hear. */
+  since(from: number, lastFamily: number): AwaitedChange {
+    return {
+      families: [],
+      reports: [],
+      upTo: { from, end: this.#store.schedule.held.end, family: lastFamily },
+    }
   }
 
-  /** For a client that has got a `pending`. Without `awaited`: for one whose response was lost. */
+  /** Returns the removals that are under way. No job tells of their families any more. */
+  #removals(): AwaitedChange {
+    const store = this.#store
+    if (!this.#parts.isKnown()) throw new NotLeaderOrNotReady()
+    const leaving = [...this.#parts.links.values()].flatMap(({ due }) =>
+      [...due.families].flatMap(([family, { leaving }]) => (leaving > 0 ? family : [])),
+    )
+    const ordered = this.#ordered(0).filter(family =>
+      store.rowOf('order', orderName({ type: 'remove', family })),
+    )
+    return { families: [...new Set([...leaving, ...ordered])], reports: [], removes: true }
+  }
+
+  /** The row of an order that an older release has given does not tell its family, and is waited for by no client. */
+  #ordered(from: number): number[] {
+    return this.#store.table
+      .slice('orders')
+      .flatMap(({ offset, keyHash }) => (offset >= from && keyHash) || [])
+  }
+
+  /** For a client that has got a `pending`. Without `awaited`: for one whose job is gone, perhaps by an earlier attempt. */
   async ask(given: AwaitedChange | undefined): Promise<AwaitedFlow> {
     const store = this.#store
     // A deposed leader knows nothing of a change at its successor.
-    const awaited = await store.committed(
-      async () => given ?? { ...this.all(true, (await store.counters()).lastTurn), removes: true },
-    )
+    const awaited = await store.committed(() => given ?? this.#removals())
     await this.wait(awaited, false)
     const pending = await this.pendingOf(awaited)
     return pending === undefined ? {} : { pending }
@@ -120,27 +143,31 @@ export class PendingChanges {
       left = together(left, this.leftOf(family, awaited.removes === true))
     const reports = this.#reportsOf(awaited)
     for (const outbox of this.#parts.reports.values())
-      if (!outbox.isQueueMissing) left = together(left, outbox.leftAmong(reports))
+      if (!outbox.isQueueMissing) left = together(left, outbox.withFailure(outbox.due.leftAmong(reports)))
     return left
   }
 
   #familiesOf({ families, upTo }: AwaitedChange): number[] {
     if (upTo === undefined) return families
-    const due = [...this.#parts.links.values()].flatMap(outbox => [...outbox.families])
-    // The row of an order that an older release has given does not tell its family, and is waited for by no client.
-    const ordered = this.#store.table.slice('orders').map(({ keyHash = 0 }) => keyHash)
-    return [...new Set([...families, ...due, ...ordered])].filter(one => one > 0 && one <= upTo.family)
+    const due = [...this.#parts.links.values()].flatMap(({ due }) =>
+      [...due.families].flatMap(([family, { lastOffset }]) => (lastOffset >= upTo.from ? family : [])),
+    )
+    return [...new Set([...families, ...due, ...this.#ordered(upTo.from)])].filter(
+      one => one > 0 && one <= upTo.family,
+    )
   }
 
   #reportsOf({ reports, upTo }: AwaitedChange): number[] {
     if (upTo === undefined) return reports
     return [...this.#parts.reports.values()].flatMap(outbox =>
-      outbox.isQueueMissing ? [] : [...outbox.before(upTo.offset).take(this.#store.steps.named + 1)],
+      outbox.isQueueMissing
+        ? []
+        : [...outbox.due.between(upTo.from, upTo.end).take(this.#store.steps.named + 1)],
     )
   }
 }
 
-export function together(a: Left | null, b: Left | null): Left | null {
+function together(a: Left | null, b: Left | null): Left | null {
   if (a === null || b === null) return a ?? b
   return { ...(a.fault === undefined ? b : a), count: a.count + b.count }
 }

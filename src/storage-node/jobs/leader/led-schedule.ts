@@ -1,4 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
@@ -43,6 +44,8 @@ export class LedSchedule {
   readonly #parts: LedScheduleParts
   readonly #writer: TargetWriter
   readonly #deliveries: Routine
+  /** A repeating job has room for one extra run that is not added yet. */
+  readonly #extraRuns = new Semaphore(1)
   #store: Store | null = null
 
   constructor(schedule: ScheduleLeader, parts: LedScheduleParts) {
@@ -111,7 +114,11 @@ export class LedSchedule {
   }
 
   /** Resolves when the run is a job, or its caller would take the run before for it. */
-  async runNow(named: Named, requestId: string): Promise<RepeatResult> {
+  runNow(named: Named, requestId: string): Promise<RepeatResult> {
+    return this.#extraRuns.run(() => this.#runNow(named, requestId))
+  }
+
+  async #runNow(named: Named, requestId: string): Promise<RepeatResult> {
     const result = await this.repeating.runNow(named, requestId)
     if (result !== 'changed' && result !== 'unchanged') return result
     await this.#deliveries.run()

@@ -52,6 +52,8 @@ export type RepeatState = OfQueue & {
   readonly skippedInARow: number
   /** The last request for an extra run. `isPending`: the next run is that one, and is not skipped. */
   readonly extra?: { readonly requestId: string; readonly isPending: boolean } | undefined
+  /** A few requests before that one, the newest first. They may be repeated too. */
+  readonly requestIds?: readonly string[] | undefined
 }
 
 /** Names a batch that is on its way to the target. No other batch has this producer and epoch, and it cannot lie before `fromOffset`. */

@@ -91,6 +91,8 @@ export class DeadLetterOutbox {
     await store.writeEach(dead, (transaction, written) => {
       const status = stillFailed(transaction, written)
       if (status === undefined) return
+      // Until now it could not be pushed out by later jobs.
+      if (status.keepFailed?.count) transaction.effects.add('trim', { ...status.keepFailed, list: 'failed' })
       transaction.put({
         ...status,
         isLetterDue: undefined,

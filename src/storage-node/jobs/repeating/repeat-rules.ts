@@ -10,6 +10,7 @@ import { nextRunAfter } from './times/run-times.ts'
 const UNKNOWN_ZONE_MS = 3_600_000
 /** The state must stay small. The oldest runs are kept, since a hung one is among them. */
 const EARLIER_RUNS_MAX = 8
+const REQUESTS_MAX = 20
 const PREVIOUS_RUNS_MAX = 4
 const STOP_KEPT_MS = 86_400_000
 
@@ -74,7 +75,13 @@ export function nextUnlessPaused(state: RepeatState, now: number): number {
 export function withExtraRun(state: RepeatState, requestId: string, now: number): RepeatState {
   // Its time makes its run id, so it must be another than that of the last run.
   const nextAt = Math.min(nextUnlessPaused(state, now), Math.max(now, (state.last?.dueAt ?? 0) + 1))
-  return { ...state, nextAt, extra: { requestId, isPending: true } }
+  const requestIds =
+    state.extra && [state.extra.requestId, ...(state.requestIds ?? [])].slice(0, REQUESTS_MAX)
+  return { ...state, nextAt, extra: { requestId, isPending: true }, ...(requestIds && { requestIds }) }
+}
+
+export function hasHadRequest({ extra, requestIds = [] }: RepeatState, requestId: string): boolean {
+  return extra?.requestId === requestId || requestIds.includes(requestId)
 }
 
 /** The runs that must be finished, or else the one that is due is skipped. */

@@ -23,6 +23,7 @@ import {
   afterPause,
   afterSkip,
   afterStop,
+  hasHadRequest,
   type Settings,
   withExtraRun,
 } from './repeat-rules.ts'
@@ -114,7 +115,7 @@ export class RepeatingJobs {
     return this.#change(named, ({ known }) => {
       if (known === null) return 'missing'
       const { record, state } = known
-      if (state.extra?.requestId === requestId) return 'unchanged'
+      if (hasHadRequest(state, requestId)) return 'unchanged'
       return withState(record, withExtraRun(state, requestId, this.#schedule.now))
     })
   }

@@ -79,8 +79,15 @@ export async function namesakesOf(store: Store, id: string, max: number): Promis
 const NAMESAKES_READ = 20
 
 /** Resolves with the job that a user means by an id: an unfinished one, or else the newest. */
-export async function jobMeantBy(store: Store, id: string): Promise<Status | undefined> {
-  const holder = await store.read(reader => reader.status(id))
+export async function jobMeantBy(
+  store: Store,
+  id: string,
+  prefersSuccessor = false,
+): Promise<Status | undefined> {
+  const holder = await store.read(reader => {
+    const job = reader.status(id)
+    return (prefersSuccessor && successorOf(reader, job)) || job
+  })
   if ((holder !== undefined && !isFinished(holder)) || !hasNamesakes(store, id)) return holder
   const rows = await namesakesOf(store, id, NAMESAKES_READ)
   const others = await Array.fromAsync(rows, row => store.read(reader => reader.status(row)))

@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { Check } from 'typebox/value'
+import { counted } from '../../../shared/base/counted.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
@@ -99,7 +100,12 @@ async function goOn(queue: QueueJobs, change: Change, from: Cursor, before: Bulk
     if (stepped.left === 0 || !change.isDryRun) cursor = { ...cursor, tally: stepped.tally }
   } while (stepped.left > 0 && clock.monotonic() < stopAt)
 
-  const { left, spared, idTaken, relatives, pending } = stepped
+  const { left, spared, idTaken, relatives, pending, tooLarge } = stepped
+  if (left === 0 && tooLarge !== undefined)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the change has left out ${counted(tooLarge.count, 'job')}, and has taken all others: ${tooLarge.reason}`,
+    )
   const counts = PHASES.map(
     phase =>
       [phase, (before.tally[phase] ?? 0) + (cursor.tally[phase] ?? 0) - (from.tally[phase] ?? 0)] as const,

@@ -84,7 +84,10 @@ async function faultOf(
 export function reachOf({ security, node }: StorageContext, caller: Caller): Reach {
   const access = security.accessOf(caller)
   if (managesAllQueues(access)) return 'all'
-  return node.image.topicNames
-    .flatMap(name => scheduleTargetOf(node.image.topic(name)!) ?? [])
-    .filter(queue => needsOfKind(access, queue, 'operate').every(need => access.sees(need)))
+  const { image } = node
+  const known = image.topicNames.flatMap(name => scheduleTargetOf(image.topic(name)!) ?? [])
+  const deleted = (image.cluster.deletions ?? []).flatMap(one => ('queue' in one ? one.queue : []))
+  return [...new Set([...known, ...deleted])].filter(queue =>
+    needsOfKind(access, queue, 'operate').every(need => access.sees(need)),
+  )
 }

@@ -16,6 +16,7 @@ export async function awaitFlow(
   clock: { now(): number },
 ): Promise<void> {
   let movedAt = clock.now()
+  let least = Number.POSITIVE_INFINITY
   for (let pending = first; pending !== undefined;) {
     const { awaited, count, fault, isStuck, isForbidden }: Pending = pending
     if (isForbidden) throw incomplete(`but not all of it may be done: ${fault}`)
@@ -31,7 +32,8 @@ export async function awaitFlow(
       )
     })
     pending = response.pending
-    if (fault === undefined || pending?.count !== count) movedAt = clock.now()
+    if (fault === undefined || count < least) movedAt = clock.now()
+    least = fault === undefined ? Number.POSITIVE_INFINITY : Math.min(least, count)
   }
 }
 

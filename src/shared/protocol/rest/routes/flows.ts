@@ -88,7 +88,7 @@ export const awaitFlowAtStorage = storageRoute({
   schema: {
     summary: 'Waits for a second at most until all queues of a flow have applied a change.',
     description:
-      "Give the `awaited` of the last `pending`, for as long as a response has one. Without it, it waits for all changes that the queue has stored so far. It needs DESCRIBE on the queue's group or on its schedule.",
+      "Give the `awaited` of the last `pending`, for as long as a response has one. Without it, it waits for the removals that are under way. It needs DESCRIBE on the queue's group or on its schedule.",
     params: QueueParams,
     querystring: NameQuery,
     body: AwaitFlowBody,

@@ -18,6 +18,10 @@ export function familyOf({ sortKey }: Row): number {
   return Math.floor(sortKey / SORT_KEYS)
 }
 
+export function isLeaving({ sortKey }: Row): boolean {
+  return LINK_STATES[sortKey % SORT_KEYS] === 'leaving'
+}
+
 /** True if its child is to hear of it from each leader. */
 export function isLive({ sortKey, turn }: Row): boolean {
   const state = LINK_STATES[sortKey % SORT_KEYS]

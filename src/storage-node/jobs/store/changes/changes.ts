@@ -18,7 +18,7 @@ import { add, keyError, sizeError } from './add.ts'
 import type { ChangeContext } from './children.ts'
 import { attach, cancel, detach, reachError, reachFor } from './children.ts'
 import { end } from './end-attempt.ts'
-import { giveOrder } from './flow-rows.ts'
+import { giveOrder, putOrderNote, removedName } from './flow-rows.ts'
 import { forgetMinutes } from './minute-counts.ts'
 import { note, publish, removeNotes } from './notes.ts'
 import { moveAll, removeAll } from './oldest-jobs.ts'
@@ -179,7 +179,7 @@ export function move(transaction: Transaction, before: Status, given: ChangeOf<'
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  const job = takeBack(transaction, status)
+  const job = takeBack(transaction, status, given.leavesChildren)
   if (isRefusal(job)) return job
   const { lifo, leavesChildren } = given
   const dueAt = dueAtOf(transaction, given)
@@ -204,6 +204,8 @@ export function remove(
   const error = hasOrder ? reachError(status.id, status.children?.queues, reach) : null
   if (error !== null) return error
   if (hasOrder) giveOrder(transaction, status, 'remove', reachFor(status, reach))
+  if (hasOrder && status.parent !== undefined)
+    putOrderNote(transaction, removedName(status.parent), `${status.children!.number}`)
   const job = hasOrder ? { ...status, children: undefined } : status
   carryOut(transaction, job, {
     type: 'remove',

@@ -214,3 +214,8 @@ export function putOrderNote(transaction: OpenTransaction, name: string, value: 
 export function unreachedName(family: number): string {
   return `dmq:unreached ${family}`
 }
+
+/** This note has the family of a child that was removed with its descendants. An order from its parent waits for those too. */
+export function removedName({ queue, token }: Pick<Parent, 'queue' | 'token'>): string {
+  return `dmq:removed ${queue} ${token}`
+}

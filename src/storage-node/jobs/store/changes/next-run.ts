@@ -28,7 +28,8 @@ export function addNextRun(transaction: Transaction, status: Status): Status {
   const opts = (parsedJson(text) ?? {}) as Options
   const count = Number(opts.repeat?.count ?? 1)
   const next = nextTimeOf(before, now, count)
-  if (typeof next !== 'number') return status
+  const released = { ...status, fields: { ...status.fields, [NEXT_RUN]: '' } }
+  if (typeof next !== 'number') return next === 'ended' ? released : status
 
   const id = schedulerJobId(name, next)
   const delay = Math.max(0, next - now)
@@ -55,5 +56,5 @@ export function addNextRun(transaction: Transaction, status: Status): Status {
   })
   if ((error ?? duplicateOf) !== undefined) return status
   transaction.setNote(note!.name, { ...note!, value: JSON.stringify(movedOn(before, next)), sortKey: next })
-  return { ...status, fields: { ...status.fields, [NEXT_RUN]: '' } }
+  return released
 }

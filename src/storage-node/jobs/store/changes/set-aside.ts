@@ -67,9 +67,9 @@ export function handOver(transaction: Transaction, before: Status): void {
 
 /**
  * Returns a finished job that is to run again, with its id if no unfinished job has that. Else it runs beside that one, unless that one
- * has reserved it. The caller stores the result.
+ * has reserved it. The caller stores the result. `keepsRow`: BullMQ knows jobs only by their rows, so none of those may change.
  */
-export function takeBack(transaction: Transaction, job: Status): Status | ChangeResult {
+export function takeBack(transaction: Transaction, job: Status, keepsRow = false): Status | ChangeResult {
   const id = givenIdOf(job)
   // A record may have brought an id that is too long for a row.
   if (!isFinished(job) || id.length > STATUS_LIMITS.idLength) return job
@@ -85,9 +85,12 @@ export function takeBack(transaction: Transaction, job: Status): Status | Change
 
   const holder = transaction.status(id)
   if (holder === undefined || isFinished(holder)) {
+    if (keepsRow && !isUntilDone(job)) return job
     if (holder !== undefined) setAside(transaction, holder)
     return moved(transaction, job, withId(job, id))
   }
+  // The holder waits behind this job for their key. So it cannot finish first, and the two never run at once.
+  if (job.holdsKey && transaction.store.rules.deadHoldsKey && holder.keyHash === job.keyHash) return job
   if (isUntilDone(holder) || reservation !== undefined) return taken()
   if (!isUntilDone(job)) return job
   // Its row does not keep the id taken, so a note does until it has ended.

@@ -157,7 +157,7 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
     const status = await (typeof row === 'string'
       ? store.read(reader => jobOfRun(reader, row))
       : row !== undefined && 'meant' in row
-        ? jobMeantBy(store, row.meant)
+        ? jobMeantBy(store, row.meant, body.withSuccessors)
         : store.statusAt(row && table.get(row.id)))
     const view = status && {
       ...(await viewWithResult(store, status)),
