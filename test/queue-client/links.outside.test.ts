@@ -76,7 +76,7 @@ test('silent nodes: a send ends at its deadline, before it has waited for each',
   for (const relay of relays) relay.fate = () => 'hold'
   const queue = scene.connect({ urls: relays.map(({ url }) => url), timeoutMs: 2_000 }).queue('any')
   const { code, mayBeStored } = await failureOf(queue.send(1))
-  assert.deepEqual([code, mayBeStored], ['UNREACHABLE', false])
+  assert.deepEqual([code, mayBeStored], ['UNREACHABLE', true])
   assert.ok(relays.filter(({ seen }) => seen.length > 0).length <= 2)
   assert.equal((await failureOf(queue.reschedule('a', { delayMs: 0 }))).code, 'UNREACHABLE')
 })
@@ -123,14 +123,17 @@ test('signal: an aborted send that has not left is never stored, and those besid
   const { signal } = abort
   relay.fate = () => 'drop'
   const [aborted, kept] = [failureOf(queue.send('in the request', { signal })), queue.send('kept')]
-  await until('a ticket is asked for', async () => relay.seen.length > 0)
+  await until('its request has left', async () => relay.seen.length > 0)
   const behind = failureOf(queue.sendMany([{ value: 'behind it' }], { signal }))
   abort.abort()
   relay.fate = () => 'pass'
-  for (const error of await Promise.all([aborted, behind, failureOf(queue.send('later', { signal }))]))
-    assert.deepEqual([error.code, error.mayBeStored], ['ABORTED', false])
+  const errors = await Promise.all([aborted, behind, failureOf(queue.send('later', { signal }))])
+  assert.deepEqual(
+    errors.map(({ code, mayBeStored }) => `${code} ${mayBeStored}`),
+    ['ABORTED true', 'ABORTED false', 'ABORTED false'],
+  )
   await kept
-  assert.deepEqual(await scene.valuesIn(queue.name), ['kept'])
+  assert.deepEqual(await scene.valuesIn(queue.name), ['in the request', 'kept'])
 })
 
 test('an outage: sends are refused when 128 MiB wait, and taken again when those have ended', async () => {
