@@ -211,3 +211,18 @@ test('close waits for the send of a flow', async () => {
   assert.equal(await unfinishedIn(bottom), 60)
   await sending
 })
+
+test('a node that does not lead the queue passes each call on', async () => {
+  await using two = await Scene.start({ brokers: 2, config: { 'storage.small-job-steps': 'true' } })
+  const name = await two.newQueue()
+  for (const url of two.cluster.urls) {
+    const queue = two.connect({ urls: url }).queue(name)
+    await queue.send('root', { id: 'root', children: range(10).map(value => ({ value })) })
+    const counts = []
+    for (const call of ['cancelFlow', 'retry', 'remove'] as const) {
+      await queue[call]('root')
+      counts.push(await unfinishedIn(queue))
+    }
+    assert.deepEqual(counts, [0, 11, 0])
+  }
+})

@@ -103,6 +103,7 @@ export const Change = Type.Object(
         'removes the unfinished descendants of a job. It fails, and so do those between, unless they have finished',
         {
           id: JobId,
+          runId: optional(RunId),
           sparesRunning: flag(
             'true: only descendants that neither run nor have failed are removed, and nothing fails',
           ),
