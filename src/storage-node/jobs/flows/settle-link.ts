@@ -4,8 +4,15 @@ import { tooLargeFor } from '../../../shared/protocol/rest/status-limits.ts'
 import { isOfBullmq, type Link, linkAfter, type Report } from '../rules/family.ts'
 import { staysIgnored } from '../rules/parent-steps.ts'
 import { isCancelled, type Status } from '../rules/status.ts'
-import type { StoredLink } from '../store/changes/flow-rows.ts'
-import { dropLink, linkName, putLink, withoutJobs, withResult } from '../store/changes/flow-rows.ts'
+import type { StoredLink, StoredOrder } from '../store/changes/flow-rows.ts'
+import {
+  dropLink,
+  linkName,
+  orderName,
+  putLink,
+  withoutJobs,
+  withResult,
+} from '../store/changes/flow-rows.ts'
 import { carryOut } from '../store/changes/steps.ts'
 import { jobWithFamily } from '../store/find-job.ts'
 import type { Reader } from '../store/reader.ts'
@@ -38,6 +45,8 @@ export function settleLink(transaction: Transaction, before: StoredLink, given: 
       : given
   const parent = parentOf(transaction, before)
   if (parent !== undefined && staysIgnored(parent, before, word)) return
+  if ((word.outcome === 'failed' || word.outcome === 'lost') && awaitsRetry(transaction, parent, before))
+    return
   const after = linkAfter(before, word, parent !== undefined && isCancelled(parent))
   if (after === null) dropLink(transaction, before)
   else
@@ -51,4 +60,11 @@ export function settleLink(transaction: Transaction, before: StoredLink, given: 
   if (word.takesParent && wasLast && parent.list === 'blocked' && isOfBullmq(before))
     carryOut(transaction, parent, { type: 'remove', isSilent: true, as: 'cleaned' })
   else carryOut(transaction, parent, { type: 'linkChange', before, after })
+}
+
+/** True if the retry of its parent has yet to come to this link. That runs the child again, so an earlier failure must not fail the parent. */
+function awaitsRetry(reader: Reader, parent: Status | undefined, { family, index }: Link): boolean {
+  if (!parent?.children?.isRetrying) return false
+  const order = reader.row<StoredOrder>('order', orderName({ type: 'retry', family }))
+  return order !== undefined && order.from <= index
 }
