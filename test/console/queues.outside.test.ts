@@ -474,10 +474,10 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
 
     await visit.go('queues/crm/workers')
     const waiting = scene.take('crm', 1, { worker: 'syncer' })
-    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,HTTP,idle'))
+    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,idle'))
     await scene.send('crm', ['d'])
     await waiting
-    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,HTTP,1'))
+    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,1'))
   })
 
   test('a repeating job shows its next runs, and how the last ones ended; it is run now, paused and deleted', async () => {
