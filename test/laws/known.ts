@@ -3,10 +3,4 @@
 
 import type { Excuse } from './judge/excuses.ts'
 
-export const KNOWN: Readonly<Record<string, Excuse>> = {
-  'behind the end of a restored topic, an event gets the run id of the undone event with its offset': {
-    clauses: ['runIdOutlastsRestore'],
-    applies: ({ jobs: [job], events: [undone] }) =>
-      undone?.type === 'run' && undone.job !== job!.name && /^\d+-\d+$/.test(undone.runId!),
-  },
-}
+export const KNOWN: Readonly<Record<string, Excuse>> = {}

@@ -201,6 +201,42 @@ test('Avro, Protobuf and JSON Schema arrive as JSON with all digits, and where r
   }
 })
 
+test('searches and removals compare the large numbers of a schema as numbers, and text as text', async () => {
+  const queue = await create('longs')
+  const schema = '{"type":"record","name":"Sum","fields":[{"name":"account","type":"long"}]}'
+  await ask('POST', `${scene.cluster.schemaRegistryUrl}/subjects/longs-value/versions`, { schema })
+  await dmq('produce', 'longs', '--schema', 'latest', '--value', '{"account":1234567890123456789}')
+  await write('longs', { account: '1234567890123456789' })
+  await until('both are jobs', async () => (await queue.counts()).available === 2)
+  const where = ['--state', 'available', '--where', 'account = 1234567890123456789']
+  assert.deepEqual((await dmq('job', 'list', 'longs', ...where)).out.match(/\b0-\d\b/g), ['0-0'])
+  await dmq('job', 'remove', 'longs', ...where, '--yes')
+  assert.deepEqual(
+    (await drain(queue)).map(({ id }) => id),
+    ['0-1'],
+  )
+})
+
+test('bytes that fit the schema of another topic stay as they are, until their topic has it too', async () => {
+  const { cluster } = scene
+  const event = { n: 1, tenant: 'acme', type: 'file' }
+  const value = avroOf(await registerUploads(cluster.schemaRegistryUrl, 'foreign'), event)
+  const [bytes, keyed] = [
+    await create('raw', { format: 'bytes' }),
+    await create('picky', { topic: 'raw', keyBy: 'tenant' }),
+  ]
+  await cluster.produce('raw', { value })
+  assert.deepEqual(
+    (await valuesOf(bytes)).map(one => Buffer.from(one)),
+    [value],
+  )
+  assert.deepEqual(await valuesOf(keyed), [])
+  assert.match((await keyed.job('0-0'))!.reason!, /is of other topics. Register it as raw-value too/)
+  await registerUploads(cluster.schemaRegistryUrl, 'raw')
+  await keyed.retry('0-0')
+  assert.deepEqual(await valuesOf(keyed), [event])
+})
+
 test('text, bytes and tombstones arrive as they were written, and headers decide nothing', async () => {
   const [text, bytes] = [
     await create('text', { format: 'text' }),
@@ -437,6 +473,37 @@ test('the events of a key keep their order across partitions that were added bef
     )
   }
 })
+
+for (const late of ['order', 'commit'])
+  test(`the events of a key keep their order across added partitions if the ${late} comes later`, async t => {
+    const { cluster } = scene
+    const name = `late-${late}`
+    await cluster.createTopic(name, { partitions: 1 })
+    const producer = clientOf(cluster.brokers).producer({ transactionalId: name, maxInFlightRequests: 1 })
+    await producer.connect()
+    t.after(() => producer.disconnect())
+    // The open transaction keeps the events of the first partition unread.
+    const transaction = await producer.transaction()
+    await transaction.send({
+      topic: name,
+      messages: numbers(700).map(n => ({ key: `${n}`, value: '1', headers: { pad: 'p'.repeat(200) } })),
+    })
+    if (late === 'order') await create(name)
+    await dmq('topic', 'alter', name, '--partitions', '2')
+    await until('the broker has heard of it', () => cluster.leader(name, 1).catch(() => false))
+    if (late === 'order') {
+      await cluster.produce(name, { value: '0', partition: 1 })
+      await until('the queue reads the new partition', () => scene.connect().queue(name).job('1-0'))
+    }
+    const queue = await create(name, { order: 'key' })
+    await cluster.produce(name, { key: '699', value: '2', partition: 1 })
+    await transaction.commit()
+    const jobs = (await drain(queue)).filter(({ key }) => key === '699')
+    assert.deepEqual(
+      jobs.map(({ value }) => value),
+      [1, 2],
+    )
+  })
 
 test('deleting one queue of a topic leaves the topic and the others', async () => {
   const [, second] = [await create('first'), await create('second', { topic: 'first' })]

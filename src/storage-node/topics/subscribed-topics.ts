@@ -6,7 +6,7 @@ import { READ_COMMITTED, READ_UNCOMMITTED } from '../../shared/protocol/kafka/ap
 import { EARLIEST, LATEST } from '../../shared/protocol/kafka/apis/list-offsets.ts'
 import { offsetFetch } from '../../shared/protocol/kafka/apis/offset-fetch.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
-import { schemaIdOf } from '../../shared/schemas/wire.ts'
+import { type SchemaId, schemaIdOf } from '../../shared/schemas/wire.ts'
 import type { DecodedValue, Topics } from '../jobs/subscription/topics.ts'
 import type { LeaderClient } from '../kafka-api/leader-client.ts'
 import type { Registry } from '../registry/registry.ts'
@@ -23,11 +23,20 @@ export function subscribedTopics(clientOf: () => LeaderClient, registry: Registr
   async function offsetsAt(
     { name, rows }: Topic,
     timestamp: number,
-    level = READ_COMMITTED,
+    level = READ_UNCOMMITTED,
   ): Promise<number[]> {
     const partitions = [...rows.keys()]
     const offsets = await offsetsOf(clientOf(), name, partitions, timestamp, level)
     return partitions.map(partition => offsets.get(partition)!)
+  }
+
+  const hasSubject = (topic: string): boolean => registry.known.versions(`${topic}-value`, true).length > 0
+
+  /** Any bytes may fit the schema of another topic by chance, and would be changed. A subject with the name of a record belongs to no topic. */
+  function mayBeOf(topic: string, id: SchemaId): boolean {
+    return [...registry.known.withId(id)].some(
+      ({ subject }) => hasSubject(topic) || !/-(key|value)$/.test(subject),
+    )
   }
 
   return {
@@ -38,17 +47,19 @@ export function subscribedTopics(clientOf: () => LeaderClient, registry: Registr
       // No schema has an id below 1, and small numbers of eight bytes begin like that.
       const named = events.filter((_, i) => typeof ids[i] === 'string' || Number(ids[i]) > 0)
       if (named.length === 0) return events.map(() => null)
-      if (named.some(event => registry.known.withId(schemaIdOf(event, 'value')!).size === 0))
+      if (named.some(event => !mayBeOf(topic, schemaIdOf(event, 'value')!)))
         await registry.current(REGISTRY_MS)
       const decode = decoderOf(registry, () => true, topic, paths, 'known')
       const records = await decode(named.map(event => ({ ...event, key: null })))
-      const hasSubject = registry.known.versions(`${topic}-value`, true).length > 0
+      const failed = (fault: string): DecodedValue => ({ fault, hasSubject: hasSubject(topic) })
       const decoded = new Map(
         records.map(({ decoded, quantities }, i): [unknown, DecodedValue] => {
           const value = decoded!.value!
+          if (!('json' in value)) return [named[i], failed(value.error)]
+          if (mayBeOf(topic, value.id)) return [named[i], { json: value.json, quantities }]
           return [
             named[i],
-            'json' in value ? { json: value.json, quantities } : { fault: value.error, hasSubject },
+            failed(`schema ${value.id} is of other topics. Register it as ${topic}-value too`),
           ]
         }),
       )
@@ -58,7 +69,7 @@ export function subscribedTopics(clientOf: () => LeaderClient, registry: Registr
     async offsetsAt(topic, place) {
       if (place === 'start') return offsetsAt(topic, EARLIEST)
       // Asked first, so that a record which comes in between is not passed.
-      const ends = await offsetsAt(topic, LATEST, place === 'end' ? READ_UNCOMMITTED : READ_COMMITTED)
+      const ends = await offsetsAt(topic, LATEST, place === 'committed' ? READ_COMMITTED : READ_UNCOMMITTED)
       if (typeof place === 'string') return ends
       return (await offsetsAt(topic, place)).map((offset, i) => (offset < 0 ? ends[i]! : offset))
     },

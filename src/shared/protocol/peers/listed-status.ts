@@ -13,5 +13,6 @@ export const ListedStatus = Type.Object({
   cursor: Type.String(),
   sequence: number,
   origin: Type.Optional(Type.Object({ partition: number, offset: number })),
+  isDecoded: Type.Optional(Type.Literal(true)),
 })
 export type ListedStatus = Static<typeof ListedStatus>

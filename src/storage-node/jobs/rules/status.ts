@@ -67,6 +67,8 @@ export type JobFacts = {
   readonly origin?: string | undefined
   /** Its event could not be decoded, which a retry tries again. `lost`: not even the bytes are kept. */
   readonly undecoded?: 'kept' | 'lost' | undefined
+  /** Its value is the JSON that a schema has made of its event, in which large numbers are strings. */
+  readonly isDecoded?: true | undefined
   /** The last attempt that has ended. A repeat of its end gets the same verdict. */
   readonly ended?: EndedAttempt | undefined
   /** The token of an attempt at an earlier run that has never ended. */

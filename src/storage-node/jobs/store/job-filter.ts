@@ -16,6 +16,7 @@ export type Searched = Required<KeyAndValue> & {
   readonly name: string | null
   readonly position: { readonly partition: number | null; readonly offset: number | null }
   readonly reason: string
+  readonly isDecoded?: true | undefined
 }
 
 /** `keyHash`: no job whose key has another hash passes it. `isOnlyKey`: every job with that hash does. */
@@ -36,7 +37,7 @@ export function jobTestOf(filter: DeadFilter = {}): JobTest | null {
     (jobName === undefined || job.name === jobName) &&
     (reason === undefined || hasReason(job, reason)) &&
     (search === undefined || hasText(job, search)) &&
-    matches(job.value)
+    matches(job.isDecoded ? (job.value?.toString() ?? null) : job.value)
   return Object.assign(test, { keyHash: key?.hash, isOnlyKey })
 }
 
@@ -65,7 +66,8 @@ export function searchedIn(
     position,
     failures,
     postponed,
-  }: Pick<Status, 'id' | 'formerId' | 'name' | 'position' | 'failures' | 'postponed'>,
+    isDecoded,
+  }: Pick<Status, 'id' | 'formerId' | 'name' | 'position' | 'failures' | 'postponed' | 'isDecoded'>,
   data: KeyAndValue | null,
 ): Searched {
   return {
@@ -73,6 +75,7 @@ export function searchedIn(
     name: name ?? null,
     position: position ?? { partition: null, offset: null },
     reason: lastSetbackOf({ failures, postponed })?.reason ?? '',
+    isDecoded,
     ...jobIn(data),
   }
 }

@@ -43,6 +43,7 @@ export function addEvent(
     run: origin,
     origin,
     undecoded: job.undecoded,
+    isDecoded: job.isDecoded,
     ...past?.facts,
   }
   const { attempts, attemptsMax = transaction.store.rules.deliveriesMax, failures } = status
@@ -85,7 +86,9 @@ export function isMatchOf(
 ): boolean {
   const id = headerText(job.headers, SCHEDULE_HEADERS.id) ?? runId
   const name = headerText(job.headers, NAME_HEADER)
-  return test(searchedIn({ id, name, position: { partition, offset } }, dataOfRecord(job)))
+  return test(
+    searchedIn({ id, name, position: { partition, offset }, isDecoded: job.isDecoded }, dataOfRecord(job)),
+  )
 }
 
 /** Stores what a retry has made of a job that was not decoded. Returns true if it runs as it is. */
@@ -95,7 +98,13 @@ export function storeRetried(transaction: Transaction, status: Status, job: Even
   else if (job.fault !== undefined) fail(transaction, status, job.fault)
   else {
     const dataAt = transaction.addPart('data', partsIdOf(status), dataOfRecord(job))
-    transaction.put({ ...status, keyHash: keyHashOf(contentOf(job.key)), dataAt, undecoded: undefined })
+    transaction.put({
+      ...status,
+      keyHash: keyHashOf(contentOf(job.key)),
+      dataAt,
+      undecoded: undefined,
+      isDecoded: job.isDecoded,
+    })
   }
   return false
 }

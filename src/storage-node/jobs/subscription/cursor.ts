@@ -22,6 +22,9 @@ export type Purge = {
   readonly keyBy?: string | undefined
 }
 
+/** The offsets from `ends` on may have had jobs in the time that the restore has undone. So their jobs have `generation` in their run ids. */
+type Restore = { readonly ends: Offsets; readonly generation: number }
+
 export type Cursor = {
   /** The config with which it has begun. */
   readonly from: string
@@ -35,10 +38,13 @@ export type Cursor = {
   /** The offsets before these have had jobs already, for other records. So their jobs have `generation` in their run ids. */
   readonly reusedBefore: Offsets
   readonly generation: number
+  readonly restores?: readonly Restore[] | undefined
   /** Of all replays and steps back. It follows the time, so that a log which was restored gives none out again. */
   readonly lastGeneration: number
   /** The ends of the topic at each time when it got more partitions. Keys have moved then, so nothing behind a gate is read before all in front of it. */
   readonly gates: readonly Offsets[]
+  /** It has made no gates while its queue had no order by key. */
+  readonly lacksGates?: true | undefined
   readonly purges: readonly Purge[]
   readonly replays: readonly Replay[]
   /** The last requests for replays, with their responses. */
@@ -78,6 +84,7 @@ export function started(
       Math.max(before!.next[i] ?? 0, before!.reusedBefore[i] ?? 0),
     ),
     generation,
+    restores: before?.restores && [{ ends: [], generation }],
     lastGeneration: generation,
     gates: [],
     purges: [],
@@ -101,17 +108,23 @@ export function inOtherTopic(
     const end = partition < partitions ? restoredEnds[partition] : 0
     if (end !== undefined) after = cut(after, partition, end, NO_EPOCH, now)
   }
+  if (restoredEnds.length > 0) {
+    const generation = nextGeneration(after, now)
+    const restores = [...(after.restores ?? []), { ends: restoredEnds, generation }]
+    after = { ...after, restores, lastGeneration: generation }
+  }
   const known = <T>(all: readonly T[]): T[] => all.slice(0, partitions)
   return { ...after, next: known(after.next), epochs: known(after.epochs), lost: known(after.lost) }
 }
 
-/** For a cursor that begins. */
-export function withGates(cursor: Cursor, gates: readonly Offsets[]): Cursor {
-  return tidied({ ...cursor, gates })
+/** `gates`: those of the topic's past. Null: no order has to be kept. */
+export function withGates(cursor: Cursor, gates: readonly Offsets[] | null): Cursor {
+  if (gates === null) return { ...cursor, lacksGates: true }
+  return tidied({ ...cursor, gates: [...gates, ...cursor.gates], lacksGates: undefined })
 }
 
-/** `ends`: of the partitions that it knows. Null: no order has to be kept. */
-export function grown(cursor: Cursor, partitions: number, ends: Offsets | null): Cursor {
+/** `gates`: in the partitions that it knows. Null: no order has to be kept. */
+export function grown(cursor: Cursor, partitions: number, gates: readonly Offsets[] | null): Cursor {
   assert(partitions > cursor.next.length, 'a topic only gets more partitions')
   const padded = (all: readonly number[], fill: number): number[] =>
     Array.from({ length: partitions }, (_, i) => all[i] ?? fill)
@@ -120,7 +133,8 @@ export function grown(cursor: Cursor, partitions: number, ends: Offsets | null):
     next: padded(cursor.next, 0),
     epochs: padded(cursor.epochs, NO_EPOCH),
     lost: padded(cursor.lost, 0),
-    gates: ends === null ? cursor.gates : [...cursor.gates, ends.slice(0, cursor.next.length)],
+    gates: [...cursor.gates, ...(gates ?? []).map(gate => gate.slice(0, cursor.next.length))],
+    ...(gates === null && { lacksGates: true }),
   })
 }
 
@@ -141,6 +155,7 @@ export function cut(cursor: Cursor, partition: number, offset: number, epoch: nu
       Math.max(cursor.reusedBefore[i] ?? 0, i === partition && isBack ? before : 0),
     ),
     generation,
+    restores: cursor.restores?.map(one => ({ ...one, ends: limited(one.ends) })),
     lastGeneration: Math.max(generation, cursor.lastGeneration),
     gates: cursor.gates.map(limited),
     purges: cursor.purges.map(one => ({ ...one, ends: limited(one.ends) })),
@@ -269,8 +284,10 @@ export function neededFrom({ next, replays }: Cursor): number[] {
 
 /** Returns the run id of an event's job. No two reads of an offset give the same. */
 export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: number): string {
-  const generation = replay ?? (offset < (cursor.reusedBefore[partition] ?? 0) ? cursor.generation : null)
-  return `${partition}-${offset}${generation === null ? '' : `@${generation.toString(36)}`}`
+  const ofCut = offset < (cursor.reusedBefore[partition] ?? 0) ? cursor.generation : 0
+  const ofRestore = cursor.restores?.findLast(({ ends }) => offset >= (ends[partition] ?? 0))?.generation ?? 0
+  const generation = replay ?? Math.max(ofCut, ofRestore)
+  return `${partition}-${offset}${generation === 0 ? '' : `@${generation.toString(36)}`}`
 }
 
 /** True if the cursor has yet to reach some of these offsets. */

@@ -21,7 +21,7 @@ export const NO_SELECTION: Selection = { matches: null, paths: [], keyBy: null }
 
 /** `fault`: the job is dead from the start, for this reason. */
 export type EventJob = Pick<Event, 'key' | 'value' | 'headers'> &
-  Pick<Status, 'undecoded'> & { readonly fault?: string }
+  Pick<Status, 'undecoded' | 'isDecoded'> & { readonly fault?: string }
 
 /** Throws if a config cannot be read. Kafka's tools can set them past the checks of a creation. */
 export function selectionOf({ where, keyBy }: SubscriptionRules): Selection {
@@ -69,7 +69,9 @@ export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: S
     throw error
   }
   const job = { key: keyBy === null ? ownKey : keyIn(fieldAt(json, keyBy)), value, headers }
-  return tooLarge(job) === null ? job : undecoded(tooLarge(job)!)
+  return tooLarge(job) === null
+    ? { ...job, ...(decoded !== null && { isDecoded: true }) }
+    : undecoded(tooLarge(job)!)
 }
 
 /** Returns the job of an event with the key that another `keyBy` gives it. */

@@ -95,15 +95,24 @@ export class StoredCursor {
         start === 'shareGroup'
           ? await beginTakeOver(this.#store, topic)
           : { next: await this.#offsetsOf(start, topic), takeOver: undefined }
-      const gates = rules.isOrdered && start !== 'latest' ? await pastGatesOf(this.#topics, topic) : []
+      const gates = start === 'latest' ? [] : rules.isOrdered ? await pastGatesOf(this.#topics, topic) : null
       return withGates({ ...started(cursor, from, source, next, schedule.now), takeOver }, gates)
     }
     if (cursor.topicId !== topic.id)
       return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
-    if (partitions <= cursor.next.length) return cursor
-    if (!rules.isOrdered) return grown(cursor, partitions, null)
-    const old = { ...topic, rows: topic.rows.slice(0, cursor.next.length) }
-    return grown(cursor, partitions, await this.#topics.offsetsAt(old, 'end'))
+    if (partitions > cursor.next.length)
+      return grown(cursor, partitions, rules.isOrdered ? await this.#gatesOfGrowth(cursor, topic) : null)
+    if (cursor.lacksGates && rules.isOrdered) return withGates(cursor, await pastGatesOf(this.#topics, topic))
+    return cursor
+  }
+
+  /** The ends hold whatever times the events have. They are too late if the queue had no leader at the growth, which its time makes up for. */
+  async #gatesOfGrowth({ next }: Cursor, topic: Topic): Promise<number[][]> {
+    const old = { ...topic, rows: topic.rows.slice(0, next.length) }
+    const { createdAt } = this.#store.broker.clusterView.image.partition(topic.rows[next.length]!)
+    const ends = await this.#topics.offsetsAt(old, 'end')
+    const atGrowth = await this.#topics.offsetsAt(old, createdAt)
+    return [atGrowth.map((offset, i) => Math.min(offset, ends[i]!)), ends]
   }
 
   async #offsetsOf(start: Exclude<Start, 'shareGroup'>, topic: Topic): Promise<number[]> {

@@ -20,7 +20,7 @@ export type PartitionTimes = { readonly createdAt: number; readonly firstTime: n
 export type Topics = {
   open(batch: Buffer, partition: number): Promise<Iterable<Event>>
   decode(topic: string, events: readonly Event[], paths: readonly Path[]): Promise<DecodedValue[]>
-  /** `committed`: the end without open transactions. A number: the first record that reaches this time, or else that end. */
+  /** `committed`: the end without open transactions. A number: the first record that reaches this time, also in an open transaction, or else the end. */
   offsetsAt(topic: Topic, place: 'start' | 'committed' | 'end' | number): Promise<number[]>
   timesOf(topic: Topic): Promise<PartitionTimes[]>
   /** -1: the group has committed nothing there. */

@@ -61,7 +61,7 @@ export async function listJobs(queue: QueueJobs, request: ListRequest): Promise<
     isComplete &&= page.lacksJobs !== true
     const meant = page.jobs
       .map(one => ({ ...one, job: queue.shown(one) }))
-      .filter(({ job }) => (!isWhole || phases.includes(job.phase)) && (filter?.(searchedOf(job)) ?? true))
+      .filter(one => (!isWhole || phases.includes(one.job.phase)) && (filter?.(searchedOf(one)) ?? true))
     const taken = meant.slice(0, limit - jobs.length)
     jobs.push(...(filter === null ? taken : taken.map(shortened)))
     after = taken.length < meant.length ? taken.at(-1)!.cursor : page.next
@@ -115,8 +115,10 @@ async function pageOfWhole(
   }
 }
 
-function searchedOf({ id, status, partition, offset, reason, record }: FoundJob): Searched {
+function searchedOf({ job, isDecoded }: Listed): Searched {
+  const { id, status, partition, offset, reason, record } = job
   return {
+    isDecoded,
     id,
     name: status.name,
     position: { partition, offset },

@@ -116,6 +116,7 @@ export async function listedOf(
     cursor,
     sequence: Math.abs(status.turn),
     ...(origin && { origin }),
+    ...(status.isDecoded && { isDecoded: true }),
   }
 }
 

@@ -14,6 +14,7 @@ import {
   replayOf,
   runIdAt,
   started,
+  withGates,
   withReplay,
 } from '../../../../../src/storage-node/jobs/subscription/cursor.ts'
 import fc from '../../../../harness/fast-check.ts'
@@ -44,7 +45,7 @@ test('a replay ends at the cursor, holds retention back, and is dropped when it 
 })
 
 test('a new partition is read when the old ones have reached their ends of that time', () => {
-  const cursor = grown(at(2, 4), 3, [5, 4])
+  const cursor = grown(at(2, 4), 3, [[5, 4]])
   assert.deepEqual(lanesOf(cursor, false), [lane(0)])
   assert.deepEqual(rangeOf(cursor, lane(0)), { next: 2, end: 5 })
   assert.deepEqual(lanesOf(readTo(cursor, 0, 5), false), [lane(0), lane(1), lane(2)])
@@ -66,7 +67,7 @@ test('a purge without a filter skips all that is unread, and forgets what was lo
 })
 
 test('a cut takes the ends of purges, replays and gates back with the cursor', () => {
-  const before = grown(purged(replayed(at(10, 0), [0, 0]), [15, 3], { key: 'k' }), 3, [20, 3])
+  const before = grown(purged(replayed(at(10, 0), [0, 0]), [15, 3], { key: 'k' }), 3, [[20, 3]])
   const { next, purges, replays, gates } = cut(before, 0, 4, 0, NOW)
   assert.deepEqual([next, purges[0]!.ends, replays[0]!.ends, gates], [[4, 0, 0], [4, 3], [4, 0], [[4, 3]]])
 })
@@ -87,6 +88,24 @@ test('in a topic that is restored to an earlier moment, the cursor and its purge
     ],
   )
   assert.deepEqual([runIdAt(after, lane(0), 6) === '0-6', runIdAt(after, lane(1), 2)], [false, '1-2'])
+})
+
+test('behind the ends of a restored topic no run id of the undone time comes again, and before them each stays', () => {
+  const restored = (cursor: Cursor, topicId: string, end: number, now: number) =>
+    inOtherTopic(cursor, { topicId, lineage: 't' }, 1, [end], now)
+  const idsOf = (cursor: Cursor) => [6, 7, 9].map(offset => runIdAt(cursor, lane(0), offset))
+  const once = restored(at(5), 'second', 7, NOW)
+  assert.deepEqual(idsOf(once), ['0-6', '0-7@100', '0-9@100'])
+  assert.deepEqual(idsOf(restored(once, 'third', 9, NOW + 1)), ['0-6', '0-7@100', '0-9@101'])
+  const madeAgain = inOtherTopic(once, { topicId: 'new', lineage: 'new' }, 1, [], NOW + 2)
+  assert.deepEqual(idsOf(madeAgain), ['0-6@102', '0-7@102', '0-9@102'])
+})
+
+test('a cursor that has passed a growth without order knows that it lacks gates, until it gets them', () => {
+  const unordered = grown(at(2, 4), 3, null)
+  assert.deepEqual([unordered.lacksGates, lanesOf(unordered, false).length], [true, 3])
+  const ordered = withGates(unordered, [[5, 4, 0]])
+  assert.deepEqual([ordered.lacksGates, lanesOf(ordered, false)], [undefined, [lane(0)]])
 })
 
 test('only a cut moves the cursor back', () => {

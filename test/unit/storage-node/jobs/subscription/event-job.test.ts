@@ -36,6 +36,7 @@ test('a decoded value is what the job has, and what where and keyBy read', () =>
   assert.deepEqual(made('avro', { where: 'type = "a"', keyBy: 'tenant' }, { json, quantities: undefined }), {
     key: 't',
     value: json,
+    isDecoded: true,
     headers: [],
   })
 })
