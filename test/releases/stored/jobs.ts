@@ -77,6 +77,16 @@ export const jobs: Subject = {
     accounts: await scene.get('/queues/accounts/jobs'),
     configs: await configsOf(scene, 'mails', 'accounts'),
   }),
+  async readRestored(scene) {
+    await using connection = connectTo(scene)
+    // The jobs that lay in the topic are in no list until the queue has read them.
+    for (const name of ['mails', 'accounts'])
+      await until(`${name} has read its topic`, async () => {
+        const { isComplete, unread } = await connection.queue(name).counts()
+        return isComplete && !unread
+      })
+    return await jobs.read(scene)
+  },
   comparable: read => ({
     ...read,
     mails: unfinishedJobs(read.mails),
