@@ -21,7 +21,7 @@ export type DeadLettersParts = {
 }
 
 /**
- * Writes the letters of dead jobs. A death is committed first, then its letter, and then that the job is done. So a crash
+ * Writes the dead letters of a share group. A death is committed first, then its dead letter, and then that the job is done. So a crash
  * gives two letters, and never none.
  */
 export class DeadLetters {

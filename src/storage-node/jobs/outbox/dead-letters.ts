@@ -15,7 +15,7 @@ const RETRY_MS = 250
 const ROWS_AT_ONCE = 1_000
 
 /**
- * Writes the dead letters of a queue, which are copies for outside readers. The failed status says that its letter is due, and is kept until that is committed. So a
+ * Writes the dead letters of a queue, which are copies for outside readers. The failed status says that its dead letter is due, and is kept until that is committed. So a
  * crash gives two letters, and never none.
  */
 export class DeadLetterOutbox {
