@@ -12,8 +12,8 @@ import { toSchedule } from './to-schedule.ts'
 const since = QUEUES_SUBSCRIBE
 
 /**
- * Reads committed records. `leaderEpoch`: as the metadata of the sender has it. `lastEpoch`: of the record before `offset`; -1: it is
- * not known. The node `wakes` gets {@link wakeSubscription} when a partition has more than it has told.
+ * Reads committed records. `leaderEpoch`: as the metadata of the sender has it. `readTo`: the queue has read so far. `lastEpoch`: of the
+ * record before that; -1: it is not known. The node `wakes` gets {@link wakeSubscription} when a partition has more than it has told.
  */
 export const fetchEvents = binaryMessage({
   name: 'subscription-fetch',
@@ -24,10 +24,10 @@ export const fetchEvents = binaryMessage({
     topicId: uuid,
     schedule: uuid,
     wakes: i32,
-    partitions: list(struct({ partition: i32, leaderEpoch: i32, offset: i64, lastEpoch: i32 })),
+    partitions: list(struct({ partition: i32, leaderEpoch: i32, offset: i64, readTo: i64, lastEpoch: i32 })),
   },
   response: {
-    // The reader goes on at `next`, and `epoch` is that of the record before. `cut`: that is before its offset. `deleted`: the log begins there.
+    // The reader goes on at `next`, and `epoch` is that of the record before. `cut`: that is before `readTo`. `deleted`: the log begins there.
     partitions: list(
       struct({
         result: oneOf(['unknown', 'read', 'cut', 'deleted']),

@@ -7,12 +7,13 @@ import type { TakeOver } from '../migration/records/old-records.ts'
 /** By partition. */
 type Offsets = readonly number[]
 
-/** It reads from `next` up to `ends`. `gates`: as those of the cursor. */
+/** It reads from `next` up to `ends`. `gates`, `mergedTo`: as those of the cursor. */
 export type Replay = {
   readonly generation: number
   readonly next: Offsets
   readonly ends: Offsets
   readonly gates: readonly Offsets[]
+  readonly mergedTo?: number | undefined
 }
 /** It skips the matching events before `ends`, and those of the replays up to `generation`. `keyBy`: what gave their keys then. */
 export type Purge = {
@@ -45,6 +46,8 @@ export type Cursor = {
   readonly gates: readonly Offsets[]
   /** It has made no gates while its queue had no order by key. */
   readonly lacksGates?: true | undefined
+  /** It has taken the events up to this time in the order of their timestamps, which `late-producers.ts` explains. */
+  readonly mergedTo?: number | undefined
   readonly purges: readonly Purge[]
   readonly replays: readonly Replay[]
   /** The last requests for replays, with their responses. */
@@ -205,6 +208,12 @@ export function moved(cursor: Cursor, moves: readonly Move[]): Cursor {
     own[partition] = to.next
   }
   return tidied({ ...cursor, next, epochs, lost, replays })
+}
+
+export function withMergeEnd(cursor: Cursor, replay: number | null, mergedTo: number): Cursor {
+  if (replay === null) return { ...cursor, mergedTo }
+  const replays = cursor.replays.map(one => (one.generation === replay ? { ...one, mergedTo } : one))
+  return { ...cursor, replays }
 }
 
 /** Skips the events before `ends`, and those of all replays. With a filter only the matching ones, once they are reached. */

@@ -1,11 +1,51 @@
+import type { Topic } from '../../../shared/metadata/topic.ts'
 import { leaderEpochOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Store } from '../store/store.ts'
 import type { Lane, Move } from './cursor.ts'
 import type { Fetched } from './topic-side.ts'
 import type { Event, Topics } from './topics.ts'
 
 /** How much more one round takes. */
 export type Budget = { events: number; bytes: number }
+
+/** `readTo`: the queue has read so far, and `lastEpoch` is that of the record before. */
+type Asked = {
+  readonly partition: number
+  readonly offset: number
+  readonly readTo: number
+  readonly lastEpoch: number
+}
+
+/** `wantsWake`: a leader that has nothing more wakes the subscription when it has. */
+export function fetchEvents(
+  { broker, schedule }: Store,
+  topic: Topic,
+  asked: readonly Asked[],
+  wantsWake: boolean,
+): Promise<(Fetched | typeof UNKNOWN)[]> {
+  const { image, brokerId } = broker.clusterView
+  const items = asked.map(one => ({
+    ...one,
+    topicId: topic.id,
+    leaderEpoch: image.partition(topic.rows[one.partition]!).leaderEpoch,
+  }))
+  return broker.peerClient.askLeaders(items, {
+    message: messages.fetchEvents,
+    requestOf: partitions => ({
+      topicId: topic.id,
+      schedule: schedule.held.topicId,
+      wakes: wantsWake ? brokerId : -1,
+      partitions,
+    }),
+    resultsOf: ({ partitions }) => partitions.map(one => (one.result === 'unknown' ? UNKNOWN : one)),
+    ifDeleted: UNKNOWN,
+    timeoutMs: 0,
+    isPartial: true,
+  })
+}
 
 /** What one fetch has brought for a lane. A batch stays open until its last event is taken, so a large one is decompressed once. */
 export class FetchedEvents {

@@ -10,18 +10,15 @@ import { type JobTest, jobTestOf } from '../store/job-filter.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import { addEvent, isMatchOf } from './add-event.ts'
 import type { Purge } from './cursor.ts'
-import { type Cursor, moved, purgesOf, rangeOf, runIdAt } from './cursor.ts'
+import { type Cursor, moved, purgesOf, rangeOf, runIdAt, withMergeEnd } from './cursor.ts'
 import type { EventJob } from './event-job.ts'
 import { keyedBy } from './event-job.ts'
-import type { FetchedEvents } from './fetched-events.ts'
 import type { StoredCursor } from './stored-cursor.ts'
+import type { Offer } from './topic-reader.ts'
 import type { Event } from './topics.ts'
 
-export type Offered = { readonly source: FetchedEvents; readonly events: readonly Event[] }
-
-type Round = {
+type Round = Offer & {
   readonly topicId: string
-  readonly offered: readonly Offered[]
   /** Null: the event does not match. */
   readonly jobs: ReadonlyMap<Event, EventJob | null>
   /** The events for whose jobs the node has room. */
@@ -49,27 +46,28 @@ export async function takeEvents(
 ): Promise<Taken> {
   const cursor = stored.latest
   transaction.reserve(JSON.stringify(cursor).length)
-  const counts = new Map<FetchedEvents, number>()
-  let isHeldUp = cursor.topicId !== round.topicId
-  for (const { source, events } of isHeldUp ? [] : round.offered) {
-    if (rangeOf(cursor, source.lane)?.next !== source.next) {
-      isHeldUp = true
-      continue
-    }
-    let count = 0
-    for (const event of events) {
-      const taking = takeEvent(transaction, cursor, round, source, event)
-      const result = taking instanceof Promise ? await taking : taking
-      isHeldUp ||= result === 'heldUp'
-      if (result !== 'taken') break
-      count += 1
-    }
-    counts.set(source, count)
+  const { sources, events, merge } = round
+  const isCurrent = sources.values().every(({ lane, next }) => rangeOf(cursor, lane)?.next === next)
+  if (cursor.topicId !== round.topicId || !isCurrent) return { added: 0, isHeldUp: true }
+
+  const counts = new Map(sources.values().map(source => [source, 0]))
+  const stopped = new Set<number>()
+  let isHeldUp = false
+  for (const event of events) {
+    if (merge === undefined ? stopped.has(event.partition) : stopped.size > 0) continue
+    const taking = takeEvent(transaction, cursor, round, event)
+    const result = taking instanceof Promise ? await taking : taking
+    const source = sources.get(event.partition)!
+    isHeldUp ||= result === 'heldUp'
+    if (result === 'taken') counts.set(source, counts.get(source)! + 1)
+    else stopped.add(event.partition)
   }
 
   const moves = Array.from(counts, ([source, count]) => source.moveAfter(count))
+  const merged =
+    merge?.end !== undefined && stopped.size === 0 ? withMergeEnd(cursor, round.replay, merge.end) : cursor
   if (moves.some(move => move.next !== rangeOf(cursor, move)!.next))
-    stored.put(transaction, moved(cursor, moves))
+    stored.put(transaction, moved(merged, moves))
   transaction.whenEnded(isStored => {
     for (const [source, count] of isStored ? counts : []) source.took(count)
   })
@@ -78,13 +76,8 @@ export async function takeEvents(
 
 type Result = 'taken' | 'heldUp' | 'noRoomInBatch'
 
-function takeEvent(
-  transaction: OpenTransaction,
-  cursor: Cursor,
-  round: Round,
-  { lane }: FetchedEvents,
-  event: Event,
-): Soon<Result> {
+function takeEvent(transaction: OpenTransaction, cursor: Cursor, round: Round, event: Event): Soon<Result> {
+  const lane = { partition: event.partition, replay: round.replay }
   const isReplay = lane.replay !== null
   const standing = isReplay ? undefined : round.old?.standingOf(event)
   if (standing === 'wait') return 'heldUp'

@@ -2,10 +2,8 @@ import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { CommittedCursor, CursorFacts } from '../../../shared/protocol/peers/subscription-messages.ts'
 import { PASSED_MAX, READY_MAX } from '../../../shared/protocol/rest/job-limits.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { LOOK_MS, type Routine } from '../log/routine.ts'
 import { wasSent } from '../migration/records/old-job.ts'
@@ -16,25 +14,12 @@ import { carryOut, jobIn } from '../store/changes/steps.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import { storeRetried } from './add-event.ts'
-import {
-  type Cursor,
-  cut,
-  isBefore,
-  type Lane,
-  lanesOf,
-  leftOf,
-  type Move,
-  moved,
-  NO_EPOCH,
-  neededFrom,
-  rangeOf,
-} from './cursor.ts'
+import { isBefore, leftOf, moved, NO_EPOCH, neededFrom } from './cursor.ts'
 import { type EventJob, jobOf, NO_SELECTION, type Selection, selectionOf } from './event-job.ts'
-import { FetchedEvents } from './fetched-events.ts'
-import { type Offered, takeEvents } from './round.ts'
+import { takeEvents } from './round.ts'
 import { StoredCursor } from './stored-cursor.ts'
 import type { TopicBarriers } from './topic-barriers.ts'
-import type { Fetched } from './topic-side.ts'
+import { type Offer, TopicReader } from './topic-reader.ts'
 import type { Event, Topics } from './topics.ts'
 
 /** A bug in a handler must not turn a whole topic into dead jobs. */
@@ -60,13 +45,7 @@ export class Subscription {
   readonly cursor: StoredCursor
   readonly #freeCapacity: SubscriptionParts['freeCapacity']
   readonly #routine: Routine
-  #fetched: FetchedEvents[] = []
-  #fetchedFrom = ''
-  #fetches = 0
-  /** True: the leaders have more than the last fetch has brought. */
-  #hasMore = false
-  /** True: no leader would wake it for some lanes. */
-  #hasUnwatchedLanes = false
+  readonly #reader: TopicReader
   #stop: Pick<CursorFacts, 'stoppedBy' | 'fault'> | 'ready' | null = null
   #tookAt = 0
   #selected: { readonly rules: SubscriptionRules; readonly selection: Selection } | null = null
@@ -77,6 +56,7 @@ export class Subscription {
     this.topics = topics
     this.barriers = barriers
     this.cursor = new StoredCursor(store, topics)
+    this.#reader = new TopicReader({ store, topics, barriers, cursor: this.cursor })
     this.#freeCapacity = freeCapacity
     this.#routine = store.routine(store.broker.clock, () => this.#run())
     this.metadataChanged()
@@ -84,7 +64,7 @@ export class Subscription {
 
   /** Resolves when the events that the topic has now are read, or some of them are jobs. */
   look(): Promise<void> {
-    this.#hasMore = true
+    this.#reader.hasMore = true
     return this.#routine.run()
   }
 
@@ -162,7 +142,7 @@ export class Subscription {
       void this.#routine.run()
       return DONE
     } catch (error) {
-      this.#fetched = []
+      this.#reader.forget()
       if (!(error instanceof DmqError)) throw error
       this.#stop = { stoppedBy: 'fault', fault: error.message }
       return RETRY_MS
@@ -172,9 +152,10 @@ export class Subscription {
   /** Resolves with the milliseconds until the next one. `again`: at once, and it has added no job. */
   async #round(): Promise<number | 'again'> {
     const { store, barriers } = this
+    const reader = this.#reader
     const topic = store.schedule.isOurs ? await this.cursor.follow() : null
-    if (topic === null || topic.id !== this.#fetchedFrom) this.#fetched = []
     if (topic === null) {
+      reader.forget()
       store.isBehind = false
       return DONE
     }
@@ -182,25 +163,26 @@ export class Subscription {
     const wasFull = this.#stop !== 'ready' && this.#stop?.stoppedBy === 'full'
     this.#stop = await this.#stopNow(wasFull)
     if (this.#stop !== null) {
-      if (store.broker.clock.monotonic() - this.#tookAt > LOOK_MS) this.#fetched = []
+      if (store.broker.clock.monotonic() - this.#tookAt > LOOK_MS) reader.forget()
       // The last fetch has shown how far it is. A topic that has grown since has woken it.
-      store.isBehind ||= this.#hasMore && this.#stop === 'ready'
+      store.isBehind ||= reader.hasMore && this.#stop === 'ready'
       return LOOK_MS
     }
 
     const old = await this.#oldRecords(topic)
-    if (this.#fetched.length === 0) await this.#fetch(topic, wasFull || this.#passed > PASSED_MAX / 2)
-    store.isBehind = this.#fetched.length > 0 || this.#hasMore
-    const { added, isHeldUp, isFull } = await this.#take(topic, old)
-    this.#fetched = isHeldUp ? [] : this.#fetched.filter(({ isUsedUp }) => !isUsedUp)
+    const budget = { events: Math.min(ROUND.events, this.#room), bytes: ROUND.bytes }
+    const offer = await reader.offer(topic, budget, wasFull || this.#passed > PASSED_MAX / 2)
+    store.isBehind = reader.isBehind
+    const { added, isHeldUp, isFull } = await this.#take(topic, offer, old)
+    if (isHeldUp) reader.forget()
     if (isFull) this.#stop = { stoppedBy: 'full', fault: null }
-    store.isBehind = this.#fetched.length > 0 || this.#hasMore || isHeldUp
+    store.isBehind = reader.isBehind || isHeldUp
     await barriers.tookIn()
     if (added > 0 && store.isBehind) return 0
     if (isHeldUp) return RETRY_MS
     if (store.isBehind) return 'again'
     await store.tellIfDrained()
-    return this.#hasUnwatchedLanes || this.cursor.latest.takeOver ? RETRY_MS : POLL_MS
+    return reader.hasUnwatchedLanes || this.cursor.latest.takeOver ? RETRY_MS : POLL_MS
   }
 
   async #stopNow(wasFull: boolean): Promise<Pick<CursorFacts, 'stoppedBy' | 'fault'> | 'ready' | null> {
@@ -228,106 +210,21 @@ export class Subscription {
         epoch: NO_EPOCH,
       }))
       .filter(move => move.next > next[move.partition]!)
-    if (moves.length > 0 && this.#fetched.length === 0)
+    if (moves.length > 0)
       await this.store.writeMany(transaction => {
         if (this.cursor.latest === asked) this.cursor.put(transaction, moved(asked, moves))
       })
     return old
   }
 
-  /** `isCrowded`: the jobs that wait behind a barrier must leave room for the events that lift it. */
-  async #fetch(topic: Topic, isCrowded: boolean): Promise<void> {
-    const { broker, schedule } = this.store
-    const { image, brokerId } = broker.clusterView
-    const { awaited } = this.barriers
-    const cursor = this.cursor.latest
-    const turn = this.#fetches++
-    const isRestricted = isCrowded && awaited.length > 0
-    // New events and a replay take turns.
-    const isOfReplay = !isRestricted && cursor.replays.length > 0 && turn % 2 === 0
-    const lanes = lanesOf(cursor, isOfReplay).filter(
-      ({ partition }) => !isRestricted || awaited.includes(partition),
-    )
-    // A response has room for only some partitions, so each gets to be the first.
-    const first = (turn >> 1) % Math.max(1, lanes.length)
-    const asked = [...lanes.slice(first), ...lanes.slice(0, first)].map(lane => ({
-      ...lane,
-      topicId: topic.id,
-      leaderEpoch: image.partition(topic.rows[lane.partition]!).leaderEpoch,
-      offset: rangeOf(cursor, lane)!.next,
-      lastEpoch: isOfReplay ? NO_EPOCH : cursor.epochs[lane.partition]!,
-    }))
-    this.#hasMore = false
-    const results = await broker.peerClient.askLeaders(asked, {
-      message: messages.fetchEvents,
-      requestOf: partitions => ({
-        topicId: topic.id,
-        schedule: schedule.held.topicId,
-        wakes: isOfReplay ? -1 : brokerId,
-        partitions,
-      }),
-      resultsOf: ({ partitions }) => partitions.map(one => (one.result === 'unknown' ? UNKNOWN : one)),
-      ifDeleted: UNKNOWN,
-      timeoutMs: 0,
-      isPartial: true,
-    })
-
-    this.#fetchedFrom = topic.id
-    const others: [Lane, Fetched][] = []
-    let isAnswered = false
-    for (const [i, fetched] of results.entries()) {
-      if (fetched === UNKNOWN) continue
-      const { partition, replay, offset, lastEpoch } = asked[i]!
-      const lane = { partition, replay }
-      const { end } = rangeOf(cursor, lane)!
-      const hasNews = fetched.next !== offset || (!isOfReplay && fetched.epoch !== lastEpoch)
-      isAnswered ||= hasNews && !(isOfReplay && fetched.result === 'cut')
-      if (fetched.result === 'read' && fetched.next > offset)
-        this.#fetched.push(new FetchedEvents(lane, { next: offset, epoch: lastEpoch, end }, fetched))
-      else if (hasNews) others.push([lane, fetched])
-      this.#hasMore ||= fetched.result !== 'read' && !isOfReplay
-      this.#hasMore ||= !isOfReplay && Math.min(fetched.next, end) < Math.min(fetched.end, end)
-    }
-    // The other lanes have had no turn, and only those of the cursor are woken.
-    const hasOtherLanes = isRestricted || cursor.replays.length + cursor.gates.length > 0
-    this.#hasMore ||= hasOtherLanes && (isAnswered || isOfReplay)
-    this.#hasUnwatchedLanes = results.includes(UNKNOWN) || hasOtherLanes
-    if (others.length > 0) await this.#passOver(cursor, others)
-  }
-
-  /** Stores what the leaders have told in the place of events: a cut, a later start of the log, or an epoch. */
-  async #passOver(asked: Cursor, all: readonly (readonly [Lane, Fetched])[]): Promise<void> {
-    const { store, barriers } = this
-    await barriers.loaded()
-    await store.writeMany(transaction => {
-      if (this.cursor.latest !== asked) return
-      const moves = all.flatMap(([lane, { result, next, epoch }]): Move[] =>
-        result === 'cut' ? [] : [{ ...lane, next, epoch, isLost: result === 'deleted' }],
-      )
-      const cuts = all.flatMap(([{ partition, replay }, { result, next: offset, epoch }]) =>
-        result === 'cut' && replay === null ? [{ partition, offset, epoch }] : [],
-      )
-      let cursor = moved(asked, moves)
-      for (const { partition, offset, epoch } of cuts)
-        cursor = cut(cursor, partition, offset, epoch, transaction.now)
-      barriers.cut(transaction, cuts)
-      this.cursor.put(transaction, cursor)
-    })
-  }
-
   async #take(
     topic: Topic,
+    offer: Offer,
     old: OldRecords | null,
   ): Promise<{ readonly added: number; readonly isHeldUp: boolean; readonly isFull: boolean }> {
     const { store, barriers } = this
-    if (this.#fetched.length === 0) return { added: 0, isHeldUp: false, isFull: false }
-    const budget = { events: Math.min(ROUND.events, this.#room), bytes: ROUND.bytes }
-    const offered: Offered[] = []
-    for (const source of this.#fetched) {
-      if (budget.events <= 0 || budget.bytes <= 0) break
-      offered.push({ source, events: await source.peek(this.topics, budget) })
-    }
-    const events = offered.flatMap(one => one.events)
+    const { sources, events } = offer
+    if (sources.size === 0) return { added: 0, isHeldUp: false, isFull: false }
     // An old record may be a job that was sent, to which neither `where` nor `keyBy` applies.
     const mayBeSent = (event: Event): boolean =>
       old?.standingOf(event) !== undefined && (wasSent(event) || isSwitched(this.cursor.latest.from))
@@ -337,11 +234,10 @@ export class Subscription {
     if (store.capacity() < wanted.length) await this.#freeCapacity(wanted.length)
     const capacity = Math.max(0, store.capacity())
     const isFull = capacity < wanted.length
-    const isOfCursor = offered.every(({ source }) => source.lane.replay === null)
-    const needed = isFull && isOfCursor ? await barriers.neededAmong(wanted) : []
+    const needed = isFull && offer.replay === null ? await barriers.neededAmong(wanted) : []
     const allowed = new Set(needed.length > 0 ? needed : wanted.slice(0, capacity))
 
-    const round = { offered, jobs, allowed, old, turnOf: await barriers.turns(), topicId: topic.id }
+    const round = { ...offer, jobs, allowed, old, turnOf: await barriers.turns(), topicId: topic.id }
     const taken = await store.committed(() =>
       store.writeMany(transaction => takeEvents(transaction, this.cursor, round)),
     )

@@ -71,7 +71,7 @@ export function serveEvents(broker: Broker): void {
 }
 
 async function fetchFrom(held: LocalPartition, asked: Asked, hasRoom: boolean): Promise<Fetched> {
-  const { offset, leaderEpoch, lastEpoch } = asked
+  const { offset, readTo, leaderEpoch, lastEpoch } = asked
   // A deposed leader would take the records of its successor for a cut.
   const leads = (): boolean => held.isLeader && held.leaderEpoch === leaderEpoch && leaderEpoch >= lastEpoch
   if (!leads() || !held.knowsCommitted) return UNKNOWN
@@ -87,7 +87,7 @@ async function fetchFrom(held: LocalPartition, asked: Asked, hasRoom: boolean): 
   )
   const isOfOlderEpoch = lastEpoch !== NO_EPOCH && held.endOfEpoch(lastEpoch) === null
   const cutAt = Math.max(held.start, isOfOlderEpoch ? 0 : commonEnd)
-  if (cutAt < offset) return at('cut', cutAt)
+  if (cutAt < readTo) return at('cut', cutAt)
   if (offset < held.start) return at('deleted', held.start)
   const end = held.lastStableOffset
   if (offset >= end || !hasRoom)
