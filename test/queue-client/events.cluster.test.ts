@@ -258,3 +258,12 @@ test('a purge counts the events that it drops behind an open transaction', async
   await transaction.commit()
   assert.deepEqual(await valuesOf(queue), [])
 })
+
+test("a send is refused, and is no duplicate, if its id is the position of an event's job", async () => {
+  const queue = await create('clash')
+  await write('clash', 'event')
+  await until('it is a job', () => queue.job('0-0'))
+  for (const options of [{}, { unique: 'untilDone' } as const])
+    assert.equal((await failureOf(queue.send('sent', { id: '0-0', ...options }))).code, 'JOB_ID_TAKEN')
+  assert.deepEqual(await valuesOf(queue), ['event'])
+})

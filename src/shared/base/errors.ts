@@ -182,7 +182,12 @@ export const ERRORS = {
     'dmq-queue 0.8 has written a job to the topic of its queue. It then adds it to the queue by itself.',
   ),
   LOCK_LOST: row(409, -1, false, 'The attempt that the request names has ended, or another has begun.'),
-  JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while another job has its id.'),
+  JOB_ID_TAKEN: row(
+    409,
+    -1,
+    false,
+    "A dead unique job is not retried while another job has its id. A send cannot have the id of an event's job.",
+  ),
   SEARCH_INCOMPLETE: row(
     409,
     -1,

@@ -101,18 +101,13 @@ export class StoredCursor {
     if (cursor.topicId !== topic.id)
       return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
     if (partitions > cursor.next.length)
-      return grown(cursor, partitions, rules.isOrdered ? await this.#gatesOfGrowth(cursor, topic) : null)
+      return grown(cursor, partitions, rules.isOrdered ? [await this.#endsOfKnown(cursor, topic)] : null)
     if (cursor.lacksGates && rules.isOrdered) return withGates(cursor, await pastGatesOf(this.#topics, topic))
     return cursor
   }
 
-  /** The ends hold whatever times the events have. They are too late if the queue had no leader at the growth, which its time makes up for. */
-  async #gatesOfGrowth({ next }: Cursor, topic: Topic): Promise<number[][]> {
-    const old = { ...topic, rows: topic.rows.slice(0, next.length) }
-    const { createdAt } = this.#store.broker.clusterView.image.partition(topic.rows[next.length]!)
-    const ends = await this.#topics.offsetsAt(old, 'end')
-    const atGrowth = await this.#topics.offsetsAt(old, createdAt)
-    return [atGrowth.map((offset, i) => Math.min(offset, ends[i]!)), ends]
+  #endsOfKnown({ next }: Cursor, topic: Topic): Promise<number[]> {
+    return this.#topics.offsetsAt({ ...topic, rows: topic.rows.slice(0, next.length) }, 'end')
   }
 
   async #offsetsOf(start: Exclude<Start, 'shareGroup'>, topic: Topic): Promise<number[]> {

@@ -105,6 +105,11 @@ export function add(
   const known = job.id === undefined ? undefined : transaction.status(id)
   const predecessor = known !== undefined && !isReplaced(known, job) ? known : undefined
   if (predecessor !== undefined && !(parent === undefined && isDebounced(job))) {
+    if (isNamedByPosition(predecessor) && job.reserves !== undefined)
+      return refusal(
+        'JOB_ID_TAKEN',
+        `the id ${JSON.stringify(id)} names the job of the event with that partition and offset. Choose ids of another form, such as order-${id}`,
+      )
     // Its sender may repeat a flow that has not reached all its queues.
     if (descendants !== undefined && predecessor.children !== undefined)
       transaction.effects.add('family', predecessor.children.number)
@@ -196,6 +201,11 @@ export function add(
       reason === undefined ? { type: 'add', dueAt, lifo: job.lifo } : { type: 'fail', reason },
     )
   return children === undefined ? { id } : { id, runId: runIdOfJob(stored) }
+}
+
+/** No sender has chosen its id, so a send with that is not the same job again. */
+function isNamedByPosition({ id, origin }: Status): boolean {
+  return origin === `@${id}`
 }
 
 /** True for a delayed send without `unique`. The job that has its id may have read what this one is sent for, so it is no duplicate. */
