@@ -63,8 +63,9 @@ export class Queues {
   #whenRead(queue: string): Promise<QueueView> {
     const look = async (): Promise<QueueView | null> => {
       const view = await this.#view(queue)
-      const { unread = 0, available, blocked, subscription } = view
-      return unread === 0 || subscription?.stoppedBy || available + blocked >= READY_MAX ? view : null
+      const { unread = 0, available, subscription } = view
+      const isRead = unread === (subscription?.parked ?? 0)
+      return isRead || subscription?.stoppedBy || available >= READY_MAX ? view : null
     }
     return until(
       look,
@@ -104,8 +105,10 @@ export class Queues {
       'idle',
       within,
       // Unread events may wait for the same limit, once enough of them are jobs.
-      ({ lag, waiting, blocked, available, unread = 0, limitedBy }) =>
-        lag === waiting + blocked + (limitedBy ? available + (available > 0 ? unread : 0) : 0),
+      ({ lag, waiting, blocked, available, unread = 0, limitedBy, subscription }) => {
+        const ofKeys = subscription?.parkedBlocked ?? 0
+        return lag === waiting + blocked + (limitedBy && available > 0 ? available + unread : ofKeys)
+      },
     )
   }
 

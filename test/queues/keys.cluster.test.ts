@@ -143,7 +143,7 @@ describe('the keys of a queue', () => {
     )
     await shared.scene.send('intake', [{ key: 'a', value: 'a' }])
     assert.equal(keysOf(await shared.scene.take('intake', 1)), 'a')
-    assert.equal((await queue.keys('?key=p'))[0].blocked, count)
+    assert.partialDeepStrictEqual((await queue.keys('?key=p'))[0], { blocked: 1_000, unread: count - 1_000 })
     assert.equal((await queue.send('p'))[0].error.code, 'KEY_IS_FULL')
   })
 

@@ -479,6 +479,8 @@ export type KeyInfo = {
   readonly retrying: number
   /** By this key, or by their children. */
   readonly blocked: number
+  /** Its events that stay in the topic until it has fewer jobs. Left out: none. */
+  readonly unread?: number
   readonly dead?: number
   /** Only from `key` and `setKey`. */
   readonly completed?: number

@@ -236,7 +236,7 @@ export const OPTIONS = {
     'storage.small-job-steps',
     'small-job-steps',
     { oneOf: ['true', 'false'] },
-    'for tests: whether purges and the changes of flows go in steps of very few jobs',
+    'for tests: whether purges and the changes of flows go in steps of very few jobs, and a key is parked after two',
     { default: 'false', hidden: true },
   ),
   timeoutFactor: spec(

@@ -1,4 +1,5 @@
 import type { AssemblyOptions } from '../../../src/server/storage/assembly-parts.ts'
+import { SMALL_STEPS, USUAL_STEPS } from '../../../src/storage-node/jobs/store/step-limits.ts'
 import { hostOf, METADATA_PORT, metadataUrl, STORAGE_PORT } from './addresses.ts'
 import { type BrokerMachine, DATA_FOLDER } from './broker-machine.ts'
 import type { BrokerPlan } from './plan.ts'
@@ -49,6 +50,7 @@ export function assemblyOptionsOf(
       jobBatchBytes: 2 ** 20,
       scheduledMax: SCHEDULED_MAX,
       checksInvariants: true,
+      steps: { ...USUAL_STEPS, parking: SMALL_STEPS.parking },
       ...budgets,
       ...(spareRows !== undefined && { spareRows }),
     },

@@ -16,7 +16,7 @@ export const SUBSCRIPTIONS_BUGS: readonly Mutation[] = [
   mutation(
     'the cursor stays where it is when its topic is cut',
     'topic-side.ts',
-    "if (cutAt < offset) return at('cut', cutAt)",
+    "if (cutAt < readTo) return at('cut', cutAt)",
     'if (held.end < offset) return UNKNOWN',
   ),
   mutation(
@@ -24,5 +24,11 @@ export const SUBSCRIPTIONS_BUGS: readonly Mutation[] = [
     'cursor.ts',
     'offset < (cursor.reusedBefore[partition] ?? 0)',
     'false',
+  ),
+  mutation(
+    'the span of a parked key is stored without its last event',
+    'parking/spans.ts',
+    'if (offset > span.last) return null',
+    'if (offset >= span.last) return null',
   ),
 ]

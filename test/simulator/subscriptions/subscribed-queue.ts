@@ -1,6 +1,7 @@
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
 import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
+import type { QueueView } from '../../../src/shared/protocol/rest/queue-view-schemas.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Client } from '../queues/queue-calls.ts'
 import { QueueLayer } from '../queues/queue-layer.ts'
@@ -8,6 +9,8 @@ import { write } from '../queues/senders.ts'
 
 const QUEUE = 'events'
 const PLACE = { topic: QUEUE, partition: 0 }
+/** The queue is fair, and so parks a key that has more than two jobs. */
+const KEYS = [null, Buffer.from('a')]
 const DRAIN_MS = 120_000
 const STEP_MS = 100
 /** A topic whose leader alone may have an event, and which another replica may lead without it. */
@@ -24,7 +27,7 @@ export class SubscribedQueue extends QueueLayer {
 
   protected configs(): Record<string, Record<string, string>> {
     // No job dies of locks that have never reached a worker.
-    return { [QUEUE]: { 'share.delivery.count.limit': '100' } }
+    return { [QUEUE]: { 'share.delivery.count.limit': '100', 'dmq.share.fair': 'true' } }
   }
 
   protected begin(): void {
@@ -34,11 +37,20 @@ export class SubscribedQueue extends QueueLayer {
       return write(
         producer,
         PLACE,
-        values.map(value => ({ key: null, value: Buffer.from(value) })),
+        values.map(value => ({
+          key: KEYS[value.charCodeAt(value.length - 1) % KEYS.length]!,
+          value: Buffer.from(value),
+        })),
       )
     })
     this.loop('sending', 2_000, () => (this.chance.happens(0.3) ? this.#recreate() : this.#cut()))
+    this.loop('sending', 500, () => this.#countParked())
     this.loop('working', 10, client => this.#work(client))
+  }
+
+  async #countParked(): Promise<void> {
+    const view = await this.calls.askOnce<QueueView>('GET', `queues/${QUEUE}`)
+    if (view?.subscription?.parked) this.run.coverage.add('eventsParked')
   }
 
   async #recreate(): Promise<void> {

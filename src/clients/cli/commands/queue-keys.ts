@@ -109,6 +109,7 @@ export function keyCommands(group: Command): void {
 }
 
 function keysText(keys: readonly KeyView[]): string {
+  const hasUnread = keys.some(({ unread }) => unread !== undefined)
   return table(
     [
       'KEY',
@@ -117,6 +118,7 @@ function keysText(keys: readonly KeyView[]): string {
       'RUNNING',
       'RETRYING',
       'BLOCKED',
+      ...(hasUnread ? ['UNREAD'] : []),
       'DEAD',
       'OLDEST',
       'STATE',
@@ -130,6 +132,7 @@ function keysText(keys: readonly KeyView[]): string {
       one.running,
       one.retrying,
       one.blocked,
+      ...(hasUnread ? [one.unread ?? 0] : []),
       one.dead ?? null,
       age(one.oldestMs),
       keyStopText(one),

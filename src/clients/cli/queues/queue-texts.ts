@@ -108,9 +108,10 @@ function eventsText(partitions: QueueView['partitions']): string {
 function subscriptionRows({ unread, subscription, settings }: QueueView): [string, string][] {
   if (unread === undefined) return []
   const replaying = subscription?.replaying ? `, ${subscription.replaying} of them by a replay` : ''
+  const parked = subscription?.parked ? `, ${subscription.parked} of them behind the jobs of their keys` : ''
   const stop = subscription && whyStopped(subscription)
   const rows = {
-    unread: `${unread}${replaying}`,
+    unread: `${unread}${replaying}${parked}`,
     'reads no more': stop,
     where: settings?.where,
     'key by': settings?.keyBy,

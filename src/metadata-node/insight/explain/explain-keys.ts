@@ -8,7 +8,7 @@ import { keyStopText } from '../../../shared/protocol/rest/texts/key-text.ts'
 import { advice } from './advice.ts'
 import { LATE_MS } from './explain-queue.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'
-import { command, contentText, jobsWait, many, shownName } from './queue-words.ts'
+import { andUnread, command, contentText, jobsWait, many, shownName } from './queue-words.ts'
 
 export const KEYS_TOLD = 3
 /** Some retries are the everyday life of a queue. */
@@ -38,8 +38,8 @@ export function holdingDeadJobs(queue: QueueRow): Finding[] {
 function keysOfDeadJobs(queue: QueueRow, { dead }: KnownKeys): Finding | null {
   if (dead.total === 0) return null
   const { runId = 'RUN_ID' } = dead.keys[0]?.heldBy ?? {}
-  const jobsText = ({ blocked, heldBy }: KeyView): string =>
-    `${many(blocked, 'job')} behind ${heldBy ? `the dead job ${contentText(heldBy.id)}, whose run id is ${contentText(heldBy.runId)}` : 'it'}`
+  const jobsText = ({ blocked, heldBy, unread }: KeyView): string =>
+    `${many(blocked, 'job')}${andUnread(unread)} behind ${heldBy ? `the dead job ${contentText(heldBy.id)}, whose run id is ${contentText(heldBy.runId)}` : 'it'}`
   return finding(
     'KEYS_HELD_BY_DEAD_JOBS',
     `${shownName(queue)} has ${many(dead.total, 'key')} that a dead job holds`,
@@ -93,7 +93,7 @@ function heldKeys(queue: QueueRow, { settings, largest, oldest }: KnownKeys): Fi
 
 function backlogs(queue: QueueRow, { largest, oldest }: KnownKeys): Finding | null {
   const keys = [
-    ...largest.keys.filter(one => one.available + one.blocked >= BLOCKED_MIN),
+    ...largest.keys.filter(one => one.available + one.blocked + (one.unread ?? 0) >= BLOCKED_MIN),
     ...oldest.keys.filter(one => one.oldestMs > LATE_MS),
   ].filter(one => !isHeld(one) && one.limitedBy !== 'dead')
   if (keys.length === 0) return null
@@ -112,8 +112,8 @@ function waitingSends(queue: QueueRow): Finding | null {
   )
 }
 
-function backlogText({ available, blocked, running, oldestMs }: KeyView): string {
-  return `${many(available + blocked, 'waiting job')} and ${running} running; the next has waited ${durationText(oldestMs)}`
+function backlogText({ available, blocked, running, oldestMs, unread }: KeyView): string {
+  return `${many(available + blocked, 'waiting job')}${unread ? `, ${many(unread, 'unread event')}` : ''} and ${running} running; the next has waited ${durationText(oldestMs)}`
 }
 
 function toldOf(code: FindingCode, keys: readonly KeyView[], jobsText: (key: KeyView) => string): Finding[] {

@@ -19,7 +19,7 @@ import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
-import { command, contentText, many, shownName } from './queue-words.ts'
+import { andUnread, command, contentText, many, shownName } from './queue-words.ts'
 
 /** Jobs or a scheduler that are later than this are a finding. */
 export const LATE_MS = 60_000
@@ -84,7 +84,7 @@ export function explainQueue(
 
 /** A lack of workers is a finding only when jobs are late. But who asks sooner should hear of it too. */
 function healthyText({ queue, whyUnknown }: KnownQueue): string {
-  const has = `queue ${shownName(queue)} has ${many(queue.lag - (queue.unread ?? 0), 'unfinished job')}${andUnread(queue)}`
+  const has = `queue ${shownName(queue)} has ${many(queue.lag - (queue.unread ?? 0), 'unfinished job')}${andUnread(queue.unread)}`
   if (whyUnknown !== undefined)
     return `${has}, and nothing is known to hold it up. But its oldest jobs were not looked at: ${whyUnknown}`
   const isIdle = queue.available > 0 && queue.running === 0
@@ -125,7 +125,7 @@ function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
 
 export function paused(queue: QueueRow): Finding[] {
   if (!queue.isPaused) return []
-  const what = `the queue ${shownName(queue)} is paused: it has ${many(queue.available, 'available job')}${andUnread(queue)}`
+  const what = `the queue ${shownName(queue)} is paused: it has ${many(queue.available, 'available job')}${andUnread(queue.unread)}`
   return [finding('QUEUE_PAUSED', what, { remedy: command('queue resume', queue) })]
 }
 
@@ -244,10 +244,6 @@ function limits(queue: QueueView): Finding[] {
   return [finding('LIMIT_REACHED', what, { remedy })]
 }
 
-function andUnread({ unread = 0 }: QueueRow): string {
-  return unread === 0 ? '' : ` and ${many(unread, 'unread event')}`
-}
-
 export function stoppedSubscription(queue: QueueRow): Finding[] {
   const { subscription, unread = 0 } = queue
   const why = subscription && whyStopped(subscription)
@@ -290,7 +286,7 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
       : finding('WORKERS_BUSY', `its workers run ${many(running, 'job')}, and take no more`, {
           remedy: 'start more workers, or raise their concurrency',
         })
-  const what = `the queue ${name} is behind by ${durationText(oldestAvailableMs)}: it has ${many(available, 'available job')}${andUnread(queue)}`
+  const what = `the queue ${name} is behind by ${durationText(oldestAvailableMs)}: it has ${many(available, 'available job')}${andUnread(queue.unread)}`
   return [finding('QUEUE_LAGS', what, { because: [why] })]
 }
 

@@ -33,3 +33,7 @@ export function many(count: number, noun: string): string {
 export function jobsWait(count: number, where: string): string {
   return `${many(count, 'job')} of ${where} ${count === 1 ? 'waits' : 'wait'}`
 }
+
+export function andUnread(events = 0): string {
+  return events === 0 ? '' : ` and ${many(events, 'unread event')}`
+}

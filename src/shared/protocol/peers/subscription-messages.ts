@@ -44,7 +44,7 @@ export const wakeSubscription = { ...toSchedule('subscription-wake', {}, Type.Bo
 
 const Offsets = Type.Array(Type.Number())
 
-/** `neededFrom`: `next`, unless a replay is still to read earlier records. */
+/** `next`: the cursor, less the number of parked events, so that the lag has those. `neededFrom`: the first record that is still to be read. */
 const CommittedCursor = Type.Object({ topicId: Type.String(), next: Offsets, neededFrom: Offsets })
 export type CommittedCursor = Static<typeof CommittedCursor>
 
@@ -62,10 +62,13 @@ export const replayEvents = {
 }
 
 /** For those who watch a queue. The lists are by partition. `lost`: offsets that were deleted before they were read. */
-export type CursorFacts = Omit<SubscriptionView, 'replaying'> & {
+export type CursorFacts = Pick<SubscriptionView, 'stoppedBy' | 'fault' | 'parkedBlocked'> & {
   readonly next: readonly number[]
   readonly lost: readonly number[]
   readonly replaying: readonly number[]
+  readonly parked: readonly number[]
+  /** The parked events that the limits of their keys would let begin. */
+  readonly parkedStartable: number
 }
 
 /** Asks what the partitions have from the offset `next` on; -1: only where they end. An item is null if the node does not lead its partition. */

@@ -33,5 +33,5 @@ export const BLOCKED_MIN = 100
 
 /** A queue reads no more of its topic while so many of those jobs could run. So the backlog of a topic takes no memory. */
 export const READY_MAX = 1_000
-/** So many more may wait for their keys, so that the events behind those are reached. */
-export const PASSED_MAX = 100_000
+/** Nor while it has so many dead jobs: a bug in a handler must not turn a whole topic into those. */
+export const DEAD_MAX = 100_000

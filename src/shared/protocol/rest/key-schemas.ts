@@ -73,6 +73,9 @@ export const KeyView = Type.Object({
   running: count('jobs that a worker holds'),
   retrying: count('jobs in a backoff'),
   blocked: count('jobs that wait for this key, or for their children'),
+  unread: Type.Optional(
+    count('its events that stay in the topic until it has fewer jobs; an upper bound. Left out: none'),
+  ),
   dead: Type.Optional(count('dead jobs')),
   completed: Type.Optional(count('completed jobs that are kept. Only a single key has it')),
   isFull: flag('true: its sends are refused with KEY_IS_FULL'),

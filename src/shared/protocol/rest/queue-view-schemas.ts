@@ -182,6 +182,8 @@ export type StatusCounts = Static<typeof StatusCounts>
 export const SubscriptionView = Type.Object(
   {
     replaying: count('those of the unread events that a replay reads again'),
+    parked: count('those of them that stay in the topic until their keys have fewer jobs; an upper bound'),
+    parkedBlocked: count('those of the parked events whose keys have blocked jobs'),
     stoppedBy: Nullable(
       oneOf(
         ['dead', 'full', 'fault'],

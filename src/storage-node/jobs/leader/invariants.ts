@@ -120,6 +120,12 @@ function checkLanes(table: StatusTable, lanes: KeyLanes, dropped: number): void 
   for (const keyHash of byKey.keys())
     assert(lanes.get(keyHash) !== undefined, `the key ${keyHash} has jobs, and no lane`)
 
+  assert(
+    sumOf(Array.from(lanes.all, ({ parked }) => parked)) ===
+      sumOf(table.slice('parked').map(row => row.sortKey)),
+    'the lanes count the parked events',
+  )
+
   const sums = { waiting: 0, available: 0, running: 0 }
   for (const lane of lanes.all) {
     const rows = byKey.get(lane.keyHash) ?? none

@@ -24,6 +24,8 @@ const KINDS = {
   intake: 'I',
   /** How far a subscription has read its topic. */
   cursor: 'Q',
+  /** The events of a parked key in one partition. */
+  parked: 'G',
   /** The large result of a job that is not kept. It expires with its event. */
   eventResult: 'R',
   /** Of flows: from a parent to a child; what a child has to tell its parent; what is to be done with all links of a parent. */

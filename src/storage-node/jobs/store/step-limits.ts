@@ -1,3 +1,5 @@
+import type { ParkingLimits } from '../rules/keys/parking.ts'
+
 /** Where the work on many jobs stops, to go on in a later request or commit. No result may depend on these. */
 export type StepLimits = {
   /** The links or reports in one request to another queue. */
@@ -12,6 +14,7 @@ export type StepLimits = {
   readonly named: number
   /** For how long a request waits for other queues. Then its response says what is left. */
   readonly waitMs: number
+  readonly parking: ParkingLimits
 }
 
 export const USUAL_STEPS: StepLimits = {
@@ -21,7 +24,16 @@ export const USUAL_STEPS: StepLimits = {
   jobsInRequest: 20_000,
   named: 1_000,
   waitMs: 1_000,
+  parking: { jobs: { shared: 20_000, least: 2, most: 1_000 }, retrying: 10_000, turns: 64 },
 }
 
 /** For tests, whose few jobs then pass each limit. */
-export const SMALL_STEPS: StepLimits = { items: 1, links: 2, jobs: 3, jobsInRequest: 6, named: 2, waitMs: 1 }
+export const SMALL_STEPS: StepLimits = {
+  items: 1,
+  links: 2,
+  jobs: 3,
+  jobsInRequest: 6,
+  named: 2,
+  waitMs: 1,
+  parking: { jobs: { shared: 4, least: 1, most: 2 }, retrying: 20, turns: 2 },
+}

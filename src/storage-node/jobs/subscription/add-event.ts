@@ -17,7 +17,7 @@ import type { EventJob } from './event-job.ts'
 import type { Event } from './topics.ts'
 
 /** `turn`: the sequence number that a barrier has kept for it. */
-type Placing = {
+export type Placing = {
   readonly runId: string
   readonly turn: number | undefined
   readonly isReplay: boolean

@@ -52,6 +52,10 @@ export type Cursor = {
   readonly replays: readonly Replay[]
   /** The last requests for replays, with their responses. */
   readonly requests: readonly { readonly id: string; readonly events: number }[]
+  /** The parked events from these offsets on are gone, and their spans are yet to be shortened. Until then nothing is read. */
+  readonly parkedBefore?: Offsets | undefined
+  /** No parked event has got a higher sequence number. */
+  readonly unparkedTurn?: number | undefined
   /** Only while it takes over from the share group of its queue. */
   readonly takeOver?: TakeOver | undefined
 }
@@ -93,6 +97,7 @@ export function started(
     purges: [],
     replays: [],
     requests: [],
+    ...(before && { parkedBefore: [] }),
   }
 }
 
@@ -163,6 +168,7 @@ export function cut(cursor: Cursor, partition: number, offset: number, epoch: nu
     gates: cursor.gates.map(limited),
     purges: cursor.purges.map(one => ({ ...one, ends: limited(one.ends) })),
     replays: cursor.replays.map(one => ({ ...one, ends: limited(one.ends), gates: one.gates.map(limited) })),
+    parkedBefore: isBack ? limited(cursor.parkedBefore ?? cursor.next) : cursor.parkedBefore,
     takeOver: takeOver && { ...takeOver, met: limited(takeOver.met), ends: limited(takeOver.ends) },
   })
 }
@@ -210,6 +216,11 @@ export function moved(cursor: Cursor, moves: readonly Move[]): Cursor {
   return tidied({ ...cursor, next, epochs, lost, replays })
 }
 
+/** Counts parked events that were deleted before they were read. */
+export function withLost(cursor: Cursor, partition: number, count: number): Cursor {
+  return { ...cursor, lost: cursor.lost.with(partition, cursor.lost[partition]! + count) }
+}
+
 export function withMergeEnd(cursor: Cursor, replay: number | null, mergedTo: number): Cursor {
   if (replay === null) return { ...cursor, mergedTo }
   const replays = cursor.replays.map(one => (one.generation === replay ? { ...one, mergedTo } : one))
@@ -230,14 +241,23 @@ export function purged(
     })
   const next = cursor.next.map((one, i) => Math.max(one, ends[i] ?? 0))
   const epochs = cursor.epochs.map((epoch, i) => (next[i] === cursor.next[i] ? epoch : NO_EPOCH))
-  return tidied({ ...cursor, next, epochs, lost: next.map(() => 0), replays: [] })
+  return tidied({ ...cursor, next, epochs, lost: next.map(() => 0), replays: [], parkedBefore: [] })
 }
 
-/** Returns the purges that have come after an event, and before its job. */
-export function purgesOf(cursor: Cursor, { partition, replay }: Lane, offset: number): Purge[] {
-  return cursor.purges.filter(({ ends, generation }) =>
-    replay === null ? offset < (ends[partition] ?? 0) : replay <= generation,
+/** True if a purge has come after an event, and before its job. */
+export function isPurgeOf({ ends, generation }: Purge, { partition, replay }: Lane, offset: number): boolean {
+  return replay === null ? offset < (ends[partition] ?? 0) : replay <= generation
+}
+
+/** `isAwaited`: parked events may match a purge. It is the same object if all are needed. */
+export function withoutPassedPurges(cursor: Cursor, isAwaited: (purge: Purge) => boolean): Cursor {
+  const purges = cursor.purges.filter(
+    purge =>
+      isBefore(cursor, purge.ends) ||
+      cursor.replays.some(({ generation }) => generation <= purge.generation) ||
+      isAwaited(purge),
   )
+  return purges.length === cursor.purges.length ? cursor : { ...cursor, purges }
 }
 
 /** A replay ends at the cursor: the later events get their first jobs anyway. */
@@ -309,8 +329,5 @@ function tidied(cursor: Cursor): Cursor {
   const replays = cursor.replays
     .filter(one => isBefore(one, one.ends))
     .map(one => ({ ...one, gates: one.gates.filter(gate => isBefore(one, gate)) }))
-  const purges = cursor.purges.filter(
-    ({ ends, generation }) => isBefore(cursor, ends) || replays.some(one => one.generation <= generation),
-  )
-  return { ...cursor, replays, purges, gates: cursor.gates.filter(gate => isBefore(cursor, gate)) }
+  return { ...cursor, replays, gates: cursor.gates.filter(gate => isBefore(cursor, gate)) }
 }

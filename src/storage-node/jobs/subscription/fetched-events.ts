@@ -1,5 +1,6 @@
+import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { leaderEpochOf } from '../../../shared/protocol/kafka/record-batch.ts'
+import { lastOffsetOf, leaderEpochOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -10,6 +11,9 @@ import type { Event, Topics } from './topics.ts'
 
 /** How much more one round takes. */
 export type Budget = { events: number; bytes: number }
+
+/** One round takes no more. */
+export const ROUND = { events: 500, bytes: 256 * 1024 }
 
 /** `readTo`: the queue has read so far, and `lastEpoch` is that of the record before. */
 type Asked = {
@@ -77,6 +81,19 @@ export class FetchedEvents {
     return this.next >= this.#end.next
   }
 
+  has(offset: number): boolean {
+    return this.next <= offset && offset < this.#end.next
+  }
+
+  /** For a reader that stores no epochs. */
+  skipTo(offset: number): void {
+    this.next = offset
+    this.#ahead.splice(
+      0,
+      lowerBound(this.#ahead.length, i => this.#ahead[i]!.event.offset < offset),
+    )
+  }
+
   /** Resolves with the next events, which stay until {@link took}. */
   async peek(topics: Topics, budget: Budget): Promise<Event[]> {
     const events: Event[] = []
@@ -84,6 +101,7 @@ export class FetchedEvents {
       if (events.length === this.#ahead.length && !this.#readOn()) {
         const batch = this.#batches.shift()
         if (batch === undefined) break
+        if (lastOffsetOf(batch) < this.next) continue
         const all = await topics.open(batch, this.lane.partition)
         this.#opened = { events: all[Symbol.iterator](), epoch: leaderEpochOf(batch) }
         continue

@@ -9,7 +9,16 @@ import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts
 import type { ReplayBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Store } from '../store/store.ts'
-import { type Cursor, isBefore, leftOf, purged, replayOf, sumOf, withReplay } from './cursor.ts'
+import {
+  type Cursor,
+  isBefore,
+  leftOf,
+  purged,
+  replayOf,
+  sumOf,
+  withoutPassedPurges,
+  withReplay,
+} from './cursor.ts'
 import { pastGatesOf } from './past-gates.ts'
 import type { Subscription } from './subscription.ts'
 
@@ -22,7 +31,7 @@ export async function skipUnread(
   subscription: Subscription,
   filter: DeadFilter | undefined,
 ): Promise<number> {
-  const { store, cursor, topics } = subscription
+  const { store, cursor, topics, parked } = subscription
   requireSupport(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'to purge unread events needs')
   const topic = await cursor.follow()
   if (topic === null) return 0
@@ -33,18 +42,23 @@ export async function skipUnread(
     )
   const stable = await topics.offsetsAt(topic, 'committed')
   const ends = await topics.offsetsAt(topic, 'end')
+  await parked.ready()
+  let parkedEvents = 0
   const before = await change(subscription, topic, latest => {
-    const next = purged(latest, ends, filter, store.rules.subscription!.keyBy)
+    parkedEvents = sumOf(parked.counts(latest.next.length).parked)
+    const all = purged(latest, ends, filter, store.rules.subscription!.keyBy)
+    const next = withoutPassedPurges(all, purge => parked.awaits(purge))
     if (JSON.stringify(next.purges).length <= PURGES_LENGTH_MAX) return next
     throw new DmqError(
       'OVERLOADED',
       `${store.queue} has yet to read past the events of ${latest.purges.length} earlier purges. Let its workers catch up, or purge without a filter`,
     )
   })
+  await store.committed(() => parked.ready())
   // Behind an open transaction, no leader can tell yet which offsets will be events.
   const unsure = sumOf(ends.map((end, i) => Math.max(0, end - Math.max(stable[i]!, before.next[i] ?? 0))))
   const sure = await countBetween(store, topic, before.next, stable)
-  return sumOf(leftOf(before.replays, before.next.length)) + sure + unsure
+  return sumOf(leftOf(before.replays, before.next.length)) + parkedEvents + sure + unsure
 }
 
 /** Counts the committed records, as far as their leaders answer. */

@@ -7,18 +7,22 @@ import type { OldRecords } from '../migration/records/old-records.ts'
 import type { Position } from '../rules/attempt.ts'
 import { withoutLimit } from '../store/capacity.ts'
 import { type JobTest, jobTestOf } from '../store/job-filter.ts'
-import type { OpenTransaction } from '../store/transaction.ts'
-import { addEvent, isMatchOf } from './add-event.ts'
-import type { Purge } from './cursor.ts'
-import { type Cursor, moved, purgesOf, rangeOf, runIdAt, withMergeEnd } from './cursor.ts'
+import type { OpenTransaction, Transaction } from '../store/transaction.ts'
+import { addEvent, isMatchOf, type Placing } from './add-event.ts'
+import { type Cursor, isPurgeOf, moved, rangeOf, runIdAt, withMergeEnd } from './cursor.ts'
 import type { EventJob } from './event-job.ts'
-import { keyedBy } from './event-job.ts'
+import { keyedBy, parkingKeyOf } from './event-job.ts'
+import type { ParkedKeys } from './parking/parked-keys.ts'
+import { Parker } from './parking/parker.ts'
+import type { Origin } from './parking/spans.ts'
 import type { StoredCursor } from './stored-cursor.ts'
 import type { Offer } from './topic-reader.ts'
 import type { Event } from './topics.ts'
 
 type Round = Offer & {
   readonly topicId: string
+  /** The settings by which the events were made jobs. */
+  readonly selected: Pick<Origin, 'where' | 'keyBy'>
   /** Null: the event does not match. */
   readonly jobs: ReadonlyMap<Event, EventJob | null>
   /** The events for whose jobs the node has room. */
@@ -42,20 +46,23 @@ function testOf(filter: DeadFilter): JobTest {
 export async function takeEvents(
   transaction: OpenTransaction,
   stored: StoredCursor,
+  parked: ParkedKeys,
   round: Round,
 ): Promise<Taken> {
   const cursor = stored.latest
   transaction.reserve(JSON.stringify(cursor).length)
   const { sources, events, merge } = round
   const isCurrent = sources.values().every(({ lane, next }) => rangeOf(cursor, lane)?.next === next)
-  if (cursor.topicId !== round.topicId || !isCurrent) return { added: 0, isHeldUp: true }
+  if (cursor.topicId !== round.topicId || !isCurrent || cursor.parkedBefore !== undefined)
+    return { added: 0, isHeldUp: true }
 
   const counts = new Map(sources.values().map(source => [source, 0]))
+  const parker = new Parker(parked, transaction, cursor, merge !== undefined)
   const stopped = new Set<number>()
   let isHeldUp = false
   for (const event of events) {
     if (merge === undefined ? stopped.has(event.partition) : stopped.size > 0) continue
-    const taking = takeEvent(transaction, cursor, round, event)
+    const taking = takeEvent(transaction, cursor, round, parker, event)
     const result = taking instanceof Promise ? await taking : taking
     const source = sources.get(event.partition)!
     isHeldUp ||= result === 'heldUp'
@@ -67,7 +74,7 @@ export async function takeEvents(
   const merged =
     merge?.end !== undefined && stopped.size === 0 ? withMergeEnd(cursor, round.replay, merge.end) : cursor
   if (moves.some(move => move.next !== rangeOf(cursor, move)!.next))
-    stored.put(transaction, moved(merged, moves))
+    stored.put(transaction, parker.changes.write(moved(merged, moves)))
   transaction.whenEnded(isStored => {
     for (const [source, count] of isStored ? counts : []) source.took(count)
   })
@@ -76,33 +83,60 @@ export async function takeEvents(
 
 type Result = 'taken' | 'heldUp' | 'noRoomInBatch'
 
-function takeEvent(transaction: OpenTransaction, cursor: Cursor, round: Round, event: Event): Soon<Result> {
-  const lane = { partition: event.partition, replay: round.replay }
-  const isReplay = lane.replay !== null
+function takeEvent(
+  transaction: OpenTransaction,
+  cursor: Cursor,
+  round: Round,
+  parker: Parker,
+  event: Event,
+): Soon<Result> {
+  const { where, keyBy } = round.selected
+  const origin = { partition: event.partition, replay: round.replay, where, keyBy }
+  const isReplay = origin.replay !== null
   const standing = isReplay ? undefined : round.old?.standingOf(event)
   if (standing === 'wait') return 'heldUp'
   const job = round.jobs.get(event)!
   if (job === null || standing === 'finished') return 'taken'
-  const runId = runIdAt(cursor, lane, event.offset)
-  const purges = cursor.purges.length === 0 ? [] : purgesOf(cursor, lane, event.offset)
-  const { keyBy: present } = transaction.store.rules.subscription!
-  const isPurgedBy = ({ filter, keyBy = present }: Purge): boolean =>
-    isMatchOf(testOf(filter), event, keyBy === present ? job : keyedBy(keyBy, event, job), runId)
-  if (purges.some(isPurgedBy)) return 'taken'
+  if (isPurged(cursor, origin, event, job)) return 'taken'
   const turn = isReplay ? undefined : round.turnOf(event)
   if (turn === null || !round.allowed.has(event)) return 'heldUp'
-  if (!transaction.isEmpty && transaction.isHalfFull) return 'noRoomInBatch'
+  if ((!transaction.isEmpty || parker.changes.size > 0) && transaction.isHalfFull) return 'noRoomInBatch'
+  if (parker.isActive) {
+    const keyHash = parkingKeyOf(origin, event, job)
+    if (keyHash === null) parker.closeSpans()
+    else if (parker.parks({ origin, keyHash, offset: event.offset, turn })) return 'taken'
+  }
 
+  const storing = storeJob(transaction, event, job, own => {
+    const past = standing && takeOverRecord(own, event, standing === 'unmet' ? undefined : standing, turn)
+    return past === null ? null : { runId: runIdAt(cursor, origin, event.offset), turn, isReplay, past }
+  })
+  return after(storing, (fits): Result => (fits ? 'taken' : 'noRoomInBatch'))
+}
+
+export function isPurged(cursor: Cursor, origin: Origin, event: Event, job: EventJob): boolean {
+  return cursor.purges.some(purge => {
+    const { filter, keyBy = origin.keyBy } = purge
+    if (!isPurgeOf(purge, origin, event.offset)) return false
+    const own = keyBy === origin.keyBy ? job : keyedBy(keyBy, event, job)
+    return isMatchOf(testOf(filter), event, own, runIdAt(cursor, origin, event.offset))
+  })
+}
+
+/** Returns false, and stores nothing, if the job does not fit into the batch. `placing` returns null if the event needs no job. */
+export function storeJob(
+  transaction: OpenTransaction,
+  event: Event,
+  job: EventJob,
+  placing: (own: Transaction) => Placing | null,
+): Soon<boolean> {
   const savepoint = transaction.savepoint()
   const adding = transaction.run(own => {
-    const past = standing && takeOverRecord(own, event, standing === 'unmet' ? undefined : standing, turn)
-    if (past === null) return
-    addEvent(own, event, job, { runId, turn, isReplay, past })
+    const placed = placing(own)
+    if (placed === null) return
+    addEvent(own, event, job, placed)
     withoutLimit(own)(1)
   })
   // What the topic has accepted must run, so an event that is alone may pass the usual size of a batch.
-  return after(
-    adding,
-    (): Result => (savepoint.isEmpty || transaction.keepIfItFits(savepoint) ? 'taken' : 'noRoomInBatch'),
-  )
+  return after(adding, () => savepoint.isEmpty || transaction.keepIfItFits(savepoint))
 }

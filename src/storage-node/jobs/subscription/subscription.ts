@@ -3,11 +3,12 @@ import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { CommittedCursor, CursorFacts } from '../../../shared/protocol/peers/subscription-messages.ts'
-import { PASSED_MAX, READY_MAX } from '../../../shared/protocol/rest/job-limits.ts'
+import { DEAD_MAX, READY_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { LOOK_MS, type Routine } from '../log/routine.ts'
 import { wasSent } from '../migration/records/old-job.ts'
 import { type OldRecords, oldRecordsAt } from '../migration/records/old-records.ts'
+import { readingRoomOf } from '../rules/keys/parking.ts'
 import type { Status } from '../rules/status.ts'
 import { MARKS } from '../rules/table/turn.ts'
 import { carryOut, jobIn } from '../store/changes/steps.ts'
@@ -15,17 +16,20 @@ import type { Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
 import { storeRetried } from './add-event.ts'
 import { isBefore, leftOf, moved, NO_EPOCH, neededFrom } from './cursor.ts'
-import { type EventJob, jobOf, NO_SELECTION, type Selection, selectionOf } from './event-job.ts'
+import { type EventJob, jobsOf, selectionOf } from './event-job.ts'
+import { ROUND } from './fetched-events.ts'
+import { ParkedKeys } from './parking/parked-keys.ts'
+import { SecondReader } from './parking/second-reader.ts'
 import { takeEvents } from './round.ts'
 import { StoredCursor } from './stored-cursor.ts'
 import type { TopicBarriers } from './topic-barriers.ts'
 import { type Offer, TopicReader } from './topic-reader.ts'
 import type { Event, Topics } from './topics.ts'
 
-/** A bug in a handler must not turn a whole topic into dead jobs. */
-const DEAD_MAX = 100_000
-/** One round takes no more. It begins when there is room for `resumesAt` jobs. */
-const ROUND = { events: 500, bytes: 256 * 1024, resumesAt: 200 }
+/** A reader that has paused goes on when there is room for so many jobs. */
+const RESUMES_AT = 200
+/** While it takes over from a share group, a queue parks no keys. So many of its jobs may wait for their keys then. */
+const TAKE_OVER_MAX = 100_000
 const RETRY_MS = 250
 /** A wake may be lost. */
 const POLL_MS = 10_000
@@ -43,12 +47,14 @@ export class Subscription {
   readonly topics: Topics
   readonly barriers: TopicBarriers
   readonly cursor: StoredCursor
+  readonly parked: ParkedKeys
   readonly #freeCapacity: SubscriptionParts['freeCapacity']
   readonly #routine: Routine
   readonly #reader: TopicReader
+  readonly #secondReader: SecondReader
   #stop: Pick<CursorFacts, 'stoppedBy' | 'fault'> | 'ready' | null = null
   #tookAt = 0
-  #selected: { readonly rules: SubscriptionRules; readonly selection: Selection } | null = null
+  #hadParked = false
   #layout = ''
 
   constructor(store: Store, barriers: TopicBarriers, { topics, freeCapacity }: SubscriptionParts) {
@@ -57,15 +63,26 @@ export class Subscription {
     this.barriers = barriers
     this.cursor = new StoredCursor(store, topics)
     this.#reader = new TopicReader({ store, topics, barriers, cursor: this.cursor })
+    this.parked = new ParkedKeys(store, this.cursor)
+    const { cursor, parked } = this
+    this.#secondReader = new SecondReader({
+      store,
+      topics,
+      cursor,
+      parked,
+      freeCapacity,
+      firstReader: this.#reader,
+    })
     this.#freeCapacity = freeCapacity
     this.#routine = store.routine(store.broker.clock, () => this.#run())
     this.metadataChanged()
   }
 
   /** Resolves when the events that the topic has now are read, or some of them are jobs. */
-  look(): Promise<void> {
+  async look(): Promise<void> {
     this.#reader.hasMore = true
-    return this.#routine.run()
+    await this.#routine.run()
+    if (this.store.table.count('parked') > 0) await this.#secondReader.routine.run()
   }
 
   /** A partition that is new, or has another leader, wakes nobody. */
@@ -80,7 +97,12 @@ export class Subscription {
 
   /** Called after each transaction. */
   written(): void {
-    if (this.#stop !== 'ready' || this.#room < ROUND.resumesAt) return
+    const hasParked = this.store.table.count('parked') > 0
+    // The queue may be drained now.
+    if (this.#hadParked && !hasParked) void this.#routine.run()
+    this.#hadParked = hasParked
+    this.#secondReader.written()
+    if (this.#stop !== 'ready' || this.#room < RESUMES_AT) return
     this.#stop = null
     void this.#routine.run()
   }
@@ -90,17 +112,33 @@ export class Subscription {
     const cursor = await this.cursor.known()
     // Among the records that its share group has met, most may be finished.
     if (cursor === null || isBefore(cursor, cursor.takeOver?.met)) return undefined
-    const { next, lost, replays } = cursor
-    const stop = (this.#stop !== 'ready' && this.#stop) || { stoppedBy: null, fault: null }
-    return { next, lost, replaying: leftOf(replays, next.length), ...stop }
+    await this.parked.ready()
+    const { next, lost, replays } = this.cursor.latest
+    const { fault } = this.#secondReader
+    const stop = (this.#stop !== 'ready' && this.#stop) || {
+      stoppedBy: fault === null ? null : ('fault' as const),
+      fault,
+    }
+    return {
+      next,
+      lost,
+      replaying: leftOf(replays, next.length),
+      ...this.parked.counts(next.length),
+      ...stop,
+    }
   }
 
   /** Throws `NotLeaderOrNotReady` until it has begun. */
   async committed(): Promise<CommittedCursor> {
     const topic = await this.cursor.follow().catch(nullIfRefused)
     if (topic === null) throw new NotLeaderOrNotReady()
-    const cursor = await this.store.committed(() => this.cursor.latest)
-    return { topicId: cursor.topicId, next: [...cursor.next], neededFrom: neededFrom(cursor) }
+    await this.parked.ready()
+    return this.store.committed(() => {
+      const cursor = this.cursor.latest
+      const { parked } = this.parked.counts(cursor.next.length)
+      const next = cursor.next.map((offset, i) => Math.max(0, offset - parked[i]!))
+      return { topicId: cursor.topicId, next, neededFrom: this.parked.notBeyond(neededFrom(cursor)) }
+    })
   }
 
   /** Decodes the event of a job that is retried. Resolves with true if the job runs as it is. */
@@ -120,17 +158,29 @@ export class Subscription {
     })
   }
 
-  get #passed(): number {
-    return this.store.keys.lanes?.sums.stoppedTakenIn ?? 0
+  async #jobsOf(topic: Topic, events: readonly Event[]): Promise<(EventJob | null)[]> {
+    return jobsOf(this.topics, topic, events, selectionOf(this.#selected))
+  }
+
+  get #selected(): SubscriptionRules {
+    const { subscription } = this.store.rules
+    if (subscription === null) throw new NotLeaderOrNotReady()
+    return subscription
+  }
+
+  /** Counts the jobs from the topic that wait for a worker or for their key. */
+  get #takenIn(): number {
+    return this.store.table.countMarked('ready', MARKS.takenIn)
   }
 
   get #room(): number {
     const { latest } = this.cursor
+    const { lanes } = this.store.keys
     // Until the jobs of its share group have their statuses, no list has them.
     if (isBefore(latest, latest.takeOver?.met)) return ROUND.events
-    return (
-      READY_MAX + Math.min(PASSED_MAX, this.#passed) - this.store.table.countMarked('ready', MARKS.takenIn)
-    )
+    if (lanes === null) return READY_MAX - this.#takenIn
+    const room = readingRoomOf(lanes.rules, lanes.sums)
+    return latest.takeOver === undefined ? room : Math.min(room, TAKE_OVER_MAX - this.#takenIn)
   }
 
   async #run(): Promise<number> {
@@ -157,8 +207,12 @@ export class Subscription {
     if (topic === null) {
       reader.forget()
       store.isBehind = false
+      if (store.source === undefined && store.target !== undefined && store.table.count('parked') > 0)
+        await this.parked.dropAll()
       return DONE
     }
+    await this.parked.ready()
+    store.isBehind ||= this.parked.all.size > 0
     await this.cursor.endTakeOver(topic).catch(nullIfRefused)
     const wasFull = this.#stop !== 'ready' && this.#stop?.stoppedBy === 'full'
     this.#stop = await this.#stopNow(wasFull)
@@ -171,17 +225,22 @@ export class Subscription {
 
     const old = await this.#oldRecords(topic)
     const budget = { events: Math.min(ROUND.events, this.#room), bytes: ROUND.bytes }
-    const offer = await reader.offer(topic, budget, wasFull || this.#passed > PASSED_MAX / 2)
-    store.isBehind = reader.isBehind
+    const offer = await reader.offer(
+      topic,
+      budget,
+      wasFull || (old !== null && this.#takenIn > TAKE_OVER_MAX / 2),
+    )
+    store.isBehind = reader.isBehind || this.parked.all.size > 0
     const { added, isHeldUp, isFull } = await this.#take(topic, offer, old)
     if (isHeldUp) reader.forget()
     if (isFull) this.#stop = { stoppedBy: 'full', fault: null }
-    store.isBehind = reader.isBehind || isHeldUp
+    const hasMore = reader.isBehind || isHeldUp
+    store.isBehind = hasMore || this.parked.all.size > 0
     await barriers.tookIn()
-    if (added > 0 && store.isBehind) return 0
+    if (added > 0 && hasMore) return 0
     if (isHeldUp) return RETRY_MS
-    if (store.isBehind) return 'again'
-    await store.tellIfDrained()
+    if (hasMore) return 'again'
+    if (!store.isBehind) await store.tellIfDrained()
     return reader.hasUnwatchedLanes || this.cursor.latest.takeOver ? RETRY_MS : POLL_MS
   }
 
@@ -228,7 +287,8 @@ export class Subscription {
     // An old record may be a job that was sent, to which neither `where` nor `keyBy` applies.
     const mayBeSent = (event: Event): boolean =>
       old?.standingOf(event) !== undefined && (wasSent(event) || isSwitched(this.cursor.latest.from))
-    const made = await this.#jobsOf(topic, events, mayBeSent)
+    const selected = this.#selected
+    const made = await jobsOf(this.topics, topic, events, selectionOf(selected), mayBeSent)
     const jobs = new Map(events.map((event, i) => [event, made[i]!]))
     const wanted = events.filter(event => jobs.get(event) !== null)
     if (store.capacity() < wanted.length) await this.#freeCapacity(wanted.length)
@@ -237,24 +297,19 @@ export class Subscription {
     const needed = isFull && offer.replay === null ? await barriers.neededAmong(wanted) : []
     const allowed = new Set(needed.length > 0 ? needed : wanted.slice(0, capacity))
 
-    const round = { ...offer, jobs, allowed, old, turnOf: await barriers.turns(), topicId: topic.id }
+    const round = {
+      ...offer,
+      selected,
+      jobs,
+      allowed,
+      old,
+      turnOf: await barriers.turns(),
+      topicId: topic.id,
+    }
     const taken = await store.committed(() =>
-      store.writeMany(transaction => takeEvents(transaction, this.cursor, round)),
+      store.writeMany(transaction => takeEvents(transaction, this.cursor, this.parked, round)),
     )
     this.#tookAt = store.broker.clock.monotonic()
     return { ...taken, isFull }
-  }
-
-  async #jobsOf(
-    { name }: Topic,
-    events: readonly Event[],
-    takesAsItIs = (_: Event) => false,
-  ): Promise<(EventJob | null)[]> {
-    const rules = this.store.rules.subscription
-    if (rules === null) throw new NotLeaderOrNotReady()
-    if (this.#selected?.rules !== rules) this.#selected = { rules, selection: selectionOf(rules) }
-    const { selection } = this.#selected
-    const decoded = await this.topics.decode(name, events, selection.paths)
-    return events.map((event, i) => jobOf(event, decoded[i]!, takesAsItIs(event) ? NO_SELECTION : selection))
   }
 }

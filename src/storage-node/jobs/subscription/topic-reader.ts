@@ -50,12 +50,12 @@ export class TopicReader {
     this.#fetched = []
   }
 
-  /** `isFull`: the jobs that wait behind a barrier must leave the room to the events that lift it. */
-  async offer(topic: Topic, budget: Budget, isFull: boolean): Promise<Offer> {
+  /** `isCrowded`: the jobs that wait behind a barrier must leave the room to the events that lift it. */
+  async offer(topic: Topic, budget: Budget, isCrowded: boolean): Promise<Offer> {
     const { store, barriers } = this.#parts
     const cursor = this.#parts.cursor.latest
     const { image } = store.broker.clusterView
-    const awaited = isFull && barriers.awaited.length > 0 ? barriers.awaited : null
+    const awaited = isCrowded && barriers.awaited.length > 0 ? barriers.awaited : null
     // New events and a replay take turns.
     const replay = ++this.#turn % 2 === 1 && awaited === null ? cursor.replays[0] : undefined
     const generation = replay?.generation ?? null
@@ -166,14 +166,16 @@ export class TopicReader {
     const { store, barriers, cursor: stored } = this.#parts
     await barriers.loaded()
     await store.writeMany(transaction => {
-      if (stored.latest !== asked) return
+      const { latest } = stored
+      // The reader of parked keys changes other fields all the time.
+      if (latest.next !== asked.next || latest.replays !== asked.replays) return
       const moves = all.flatMap(([lane, { result, next, epoch }]): Move[] =>
         result === 'cut' ? [] : [{ ...lane, next, epoch, isLost: result === 'deleted' }],
       )
       const cuts = all.flatMap(([{ partition, replay }, { result, next: offset, epoch }]) =>
         result === 'cut' && replay === null ? [{ partition, offset, epoch }] : [],
       )
-      let cursor = moved(asked, moves)
+      let cursor = moved(latest, moves)
       for (const { partition, offset, epoch } of cuts)
         cursor = cut(cursor, partition, offset, epoch, transaction.now)
       barriers.cut(transaction, cuts)

@@ -45,7 +45,8 @@ export async function viewOfQueue(queue: QueueJobs): Promise<QueueView> {
   const phases = phasesOf(ofLog)
   const figures = figuresOf(partitions, ofLog)
   const isBullmq = isQueueOfBullmq(name, rules)
-  const readable = cursor?.stoppedBy === null ? (figures.unread ?? 0) : 0
+  const readable =
+    cursor?.stoppedBy === null ? (figures.unread ?? 0) - sumOf(cursor.parked) + cursor.parkedStartable : 0
   const coordinator = access.peers.coordinatorOf(name)
   return {
     name,
@@ -65,7 +66,13 @@ export async function viewOfQueue(queue: QueueJobs): Promise<QueueView> {
     phases,
     ...olderCountsOf(phases, figures),
     ...(cursor && {
-      subscription: { replaying: sumOf(cursor.replaying), stoppedBy: cursor.stoppedBy, fault: cursor.fault },
+      subscription: {
+        replaying: sumOf(cursor.replaying),
+        parked: sumOf(cursor.parked),
+        parkedBlocked: cursor.parkedBlocked,
+        stoppedBy: cursor.stoppedBy,
+        fault: cursor.fault,
+      },
     }),
     ...(rules.usualDead > 0 && { usualDead: rules.usualDead }),
     startable:
@@ -145,7 +152,7 @@ async function partitionsOf(
   const logs = await within(asking, timeoutOf(clock, 2 * LEADER_MS_MAX), clock, [])
   return asked.map(({ partition, next }) => {
     const log = logs[partition] === UNKNOWN ? undefined : logs[partition]
-    const unread = (log?.unread ?? 0) + (cursor?.replaying[partition] ?? 0)
+    const unread = (log?.unread ?? 0) + (cursor?.replaying[partition] ?? 0) + (cursor?.parked[partition] ?? 0)
     return {
       topic: topicName,
       partition,

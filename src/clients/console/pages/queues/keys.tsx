@@ -91,6 +91,9 @@ function KeyList({
             { title: 'Running', is: 'number', cell: one => count(one.running) },
             { title: 'Retrying', is: 'number wide', cell: one => count(one.retrying) },
             { title: 'Blocked', is: 'number', cell: one => count(one.blocked) },
+            ...(rows.some(one => one.unread !== undefined)
+              ? [{ title: 'Unread', is: 'number', cell: (one: KeyView) => count(one.unread ?? 0) }]
+              : []),
             { title: 'Dead', is: 'number wide', cell: one => count(one.dead) },
             { title: 'Oldest', is: 'number wide', cell: one => span(one.oldestMs) },
             { title: 'State', cell: one => keyStopText(one) },

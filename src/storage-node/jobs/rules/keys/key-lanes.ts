@@ -1,5 +1,6 @@
 import { assert } from '../../../../shared/base/assert.ts'
 import { Heap } from '../../../../shared/base/heap.ts'
+import { lowerBound } from '../../../../shared/base/lower-bound.ts'
 import { withinRate } from '../../../attempts/rate-limit.ts'
 import { BARRIER_ROWS } from '../barriers.ts'
 import { unpacked } from '../table/limit-rows.ts'
@@ -52,6 +53,9 @@ export class Lane {
   parents = 0
   /** Its dead jobs that hold it. */
   holders = 0
+  /** Its events that are still in the topic, and the first sequence number that each span of them has kept, in rising order. */
+  parked = 0
+  parkedTurns: number[] | null = null
   /** Of its next job. */
   priority = 0
   sequence = 0
@@ -73,6 +77,8 @@ export class Lane {
   own: OwnLimits | null = null
   /** True: its next job waits until the intake has read the records that were written before it. */
   isBehindBarrier = false
+  /** True: its next job was sent after parked events, and waits for those. */
+  isBehindParked = false
   stop: KeyStop | null = null
   /** Null: no job waits. */
   wait: KeyWait | null = null
@@ -89,13 +95,16 @@ export class Lane {
 }
 
 /** The lists whose rows make up the lanes. */
-const COUNTED: Partial<Record<List, 'waiting' | 'running' | 'delayed' | 'parents' | 'holders' | 'own'>> = {
+const COUNTED: Partial<
+  Record<List, 'waiting' | 'running' | 'delayed' | 'parents' | 'holders' | 'parked' | 'own'>
+> = {
   ready: 'waiting',
   prioritized: 'waiting',
   active: 'running',
   delayed: 'delayed',
   blocked: 'parents',
   failed: 'holders',
+  parked: 'parked',
   keyHolds: 'own',
   keyRates: 'own',
   keySettings: 'own',
@@ -111,8 +120,18 @@ export class KeyLanes implements Watcher {
   readonly contests = new Map<number, Contest>()
   /** Of the last attempts. */
   meanMs = FIRST_MEAN_MS
-  /** The sums over all lanes. `stoppedTakenIn`: of the lanes that have a stop. */
-  readonly sums = { waiting: 0, available: 0, unblocked: 0, held: 0, stoppedTakenIn: 0, behindBarrier: 0 }
+  /** The sums over all lanes. `openKeys`: those with jobs from the topic that may begin, which `openTakenIn` counts. */
+  readonly sums = {
+    waiting: 0,
+    available: 0,
+    unblocked: 0,
+    held: 0,
+    openKeys: 0,
+    openTakenIn: 0,
+    behindBarrier: 0,
+  }
+  /** The lanes with parked events that have changed since their reader has looked. */
+  readonly changedParked = new Set<Lane>()
   /** It grows with each change of a lane. */
   version = 0
   readonly #now: () => number
@@ -163,11 +182,6 @@ export class KeyLanes implements Watcher {
     const { list, sortKey } = BARRIER_ROWS
     const [row] = this.table.following(list, { sortKey, sequence: 0 }, 1, false)
     return row?.sortKey === sortKey ? sequenceOf(row.turn) : Number.POSITIVE_INFINITY
-  }
-
-  /** A job that was a record is behind those of its partition already. */
-  #isBehindBarrier({ keyHash, sequence, isNextTakenIn }: Lane): boolean {
-    return sequence > this.#barrier && keyHash !== NO_KEY && !isNextTakenIn
   }
 
   #liftBarriers(): void {
@@ -233,6 +247,7 @@ export class KeyLanes implements Watcher {
     this.#count(lane, -1)
     countUpTo(lane, now)
     if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by, now)
+    else if (kind === 'parked') countParked(lane, sortKey, sequenceOf(turn), by)
     else if (kind === 'delayed') lane[hasMark(turn, MARKS.retrying) ? 'retrying' : 'scheduled'] += by
     else if (kind !== 'own') lane[kind] += by
     else if (list === 'keyHolds') {
@@ -313,15 +328,16 @@ export class KeyLanes implements Watcher {
   }
 
   #count(
-    { waiting, available, unblocked, limitedBy, takenIn, stop, isBehindBarrier }: Lane,
+    { waiting, available, unblocked, limitedBy, takenIn, isBehindBarrier, isBehindParked }: Lane,
     by: 1 | -1,
   ): void {
     const { sums } = this
     sums.waiting += by * waiting
     sums.available += by * available
     sums.unblocked += by * unblocked
-    if (stop !== null || isBehindBarrier) sums.stoppedTakenIn += by * takenIn
-    if (isBehindBarrier) sums.behindBarrier += by * waiting
+    sums.openTakenIn += by * Math.min(available, takenIn)
+    if (available > 0 && takenIn > 0) sums.openKeys += by
+    if (isBehindBarrier || isBehindParked) sums.behindBarrier += by * waiting
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
   }
 
@@ -366,10 +382,15 @@ export class KeyLanes implements Watcher {
       now,
     )
     lane.stop = stop
-    const isBehindBarrier = lane.waiting > 0 && this.#isBehindBarrier(lane)
+    const isBehindBarrier = lane.waiting > 0 && isSentAfter(lane, this.#barrier)
     if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.sequence, lane.keyHash])
     lane.isBehindBarrier = isBehindBarrier
-    lane.available = stop === null && !isBehindBarrier ? Math.min(lane.waiting, freeSlotsOf(rules, lane)) : 0
+    lane.isBehindParked = rules.isOrdered && lane.waiting > 0 && isSentAfter(lane, lane.parkedTurns?.[0])
+    if (lane.parked > 0) this.changedParked.add(lane)
+    lane.available =
+      stop === null && !isBehindBarrier && !lane.isBehindParked
+        ? Math.min(lane.waiting, freeSlotsOf(rules, lane))
+        : 0
     const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
     lane.unblocked = unblocked
     lane.limitedBy = limitedBy
@@ -383,8 +404,23 @@ export class KeyLanes implements Watcher {
       lane.wakesAt = wakesAt
       this.#wakes.add([wakesAt, lane.keyHash])
     }
-    if (lane.unfinished + lane.holders === 0 && !isTimed && lane.own === null) this.#emptied = lane
+    if (lane.unfinished + lane.holders + lane.parked === 0 && !isTimed && lane.own === null)
+      this.#emptied = lane
   }
+}
+
+/** A job that was an event is behind those of its partition already. */
+function isSentAfter({ keyHash, sequence, isNextTakenIn }: Lane, turn = Number.POSITIVE_INFINITY): boolean {
+  return sequence > turn && keyHash !== NO_KEY && !isNextTakenIn
+}
+
+function countParked(lane: Lane, events: number, turn: number, by: 1 | -1): void {
+  const turns = lane.parkedTurns ?? []
+  const index = lowerBound(turns.length, i => turns[i]! < turn)
+  if (by > 0) turns.splice(index, 0, turn)
+  else turns.splice(index, 1)
+  lane.parked += by * events
+  lane.parkedTurns = turns.length === 0 ? null : turns
 }
 
 function isFrom(first: Place | null, sortKey: number, turn: Turn): boolean {

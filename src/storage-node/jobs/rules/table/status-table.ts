@@ -32,6 +32,7 @@ export const LISTS = [
   'keyRates',
   'keySettings',
   'aliases',
+  'parked',
 ] as const
 export type List = (typeof LISTS)[number]
 
@@ -152,6 +153,17 @@ export class StatusTable {
   ofKey(keyHash: number, rank: number): Row | undefined {
     const numbers = this.#numbers
     const row = this.#byKey!.after(other => numbers[WIDTH * other + KEY_HASH]! < keyHash, rank)
+    return row !== undefined && numbers[WIDTH * row + KEY_HASH] === keyHash ? this.#rowAt(row) : undefined
+  }
+
+  /** The same among its jobs without a priority that lie behind a sequence number. */
+  ofKeyAfter(keyHash: number, sequence: number, rank: number): Row | undefined {
+    const numbers = this.#numbers
+    const row = this.#byKey!.after(other => {
+      const own = numbers[WIDTH * other + KEY_HASH]!
+      if (own !== keyHash) return own < keyHash
+      return numbers[WIDTH * other + SORT_KEY] === 0 && sequenceOf(this.#turnOf(other)) <= sequence
+    }, rank)
     return row !== undefined && numbers[WIDTH * row + KEY_HASH] === keyHash ? this.#rowAt(row) : undefined
   }
 

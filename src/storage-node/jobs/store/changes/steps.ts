@@ -168,7 +168,11 @@ function directOutcomeOf(before: Status, command: Command, after: Status): Direc
 }
 
 export function keyHashOf(key: Content | undefined): number | undefined {
-  return key == null ? undefined : idHash(bytesOf(key)!)[0] || 1
+  return key == null ? undefined : keyHashOfBytes(bytesOf(key)!)
+}
+
+export function keyHashOfBytes(key: Uint8Array): number {
+  return idHash(key)[0] || 1
 }
 
 /** Deletes all records of a job. */

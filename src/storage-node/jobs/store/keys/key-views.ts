@@ -38,11 +38,11 @@ function ordersOf(
   const counted = ({ keyHash }: Lane): Counted => census.get(keyHash) ?? UNCOUNTED
   const failuresOf = (lane: Lane): number => lane.retrying + counted(lane).failed
   const isLarger = (a: Lane, b: Lane): boolean => {
-    const more = a.unfinished - b.unfinished || counted(a).dead - counted(b).dead
+    const more = a.unfinished + a.parked - b.unfinished - b.parked || counted(a).dead - counted(b).dead
     return more === 0 ? hasOlderJob(a, b) : more > 0
   }
   return {
-    largest: { has: lane => lane.unfinished + counted(lane).dead > 0, goesFirst: isLarger },
+    largest: { has: lane => lane.unfinished + lane.parked + counted(lane).dead > 0, goesFirst: isLarger },
     oldest: { has: lane => lane.waiting > 0, goesFirst: hasOlderJob },
     failures: { has: lane => failuresOf(lane) > 0, goesFirst: (a, b) => failuresOf(a) > failuresOf(b) },
     full: { has: lane => isFull(rules, lane), goesFirst: isLarger },
@@ -108,6 +108,7 @@ function stateOf(store: Store, census: Census, sample: Sample): KeyState {
     retrying,
     blocked: lane.waiting - available + lane.parents,
     dead,
+    ...(lane.parked > 0 && { unread: lane.parked }),
   }
   const { rules, table } = store.keys.required
   // No time wakes a lane without waiting jobs, so its own stop may have ended.

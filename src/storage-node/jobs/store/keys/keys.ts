@@ -24,8 +24,10 @@ export class Keys {
 
   /** Null: jobs begin whatever their keys are. */
   get lanes(): KeyLanes | null {
-    const { isFair, jobsPerKey } = this.#store.rules
-    return isFair || jobsPerKey > 0 || this.canStopJobs ? this.required : null
+    const { rules, table } = this.#store
+    return rules.isFair || rules.jobsPerKey > 0 || this.canStopJobs || table.count('parked') > 0
+      ? this.required
+      : null
   }
 
   /** True: a job may have to wait for its key. */

@@ -5,16 +5,17 @@ import {
   cut,
   grown,
   inOtherTopic,
+  isPurgeOf,
   lanesOf,
   moved,
   neededFrom,
   purged,
-  purgesOf,
   rangeOf,
   replayOf,
   runIdAt,
   started,
   withGates,
+  withoutPassedPurges,
   withReplay,
 } from '../../../../../src/storage-node/jobs/subscription/cursor.ts'
 import fc from '../../../../harness/fast-check.ts'
@@ -54,9 +55,13 @@ test('a new partition is read when the old ones have reached their ends of that 
 test('a purge with a filter holds for the events and replays before it, and for no later ones', () => {
   const filter = { key: 'k' }
   const cursor = replayed(purged(replayed(at(5), [0]), [8], filter), [0])
-  const hits = (replay: number | null, offset: number) => purgesOf(cursor, lane(0, replay), offset).length
+  const hits = (replay: number | null, offset: number) =>
+    Number(isPurgeOf(cursor.purges[0]!, lane(0, replay), offset))
   assert.deepEqual([hits(null, 7), hits(null, 8), hits(NOW, 1), hits(NOW + 1, 1)], [1, 0, 1, 0])
-  assert.deepEqual(readTo(readTo(cursor, 0, 8), 0, 5, NOW).purges, [])
+  const passed = readTo(readTo(cursor, 0, 8), 0, 5, NOW)
+  const kept = (own: typeof cursor, isAwaited: boolean) =>
+    withoutPassedPurges(own, () => isAwaited).purges.length
+  assert.deepEqual([kept(cursor, false), kept(passed, false), kept(passed, true)], [1, 0, 1])
 })
 
 test('a purge without a filter skips all that is unread, and forgets what was lost', () => {

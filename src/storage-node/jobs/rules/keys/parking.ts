@@ -1,0 +1,69 @@
+// How many events of a key may be jobs at one time. A key that has more is *parked*: its further events stay in the topic, and the cursor
+// reads on for the other keys. So memory grows with the number of keys, and not with their backlogs.
+
+import { READY_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
+import { freeSlotsOf, type KeyRules, type KeyStop, type LaneState, NO_KEY, rateOf } from './lane.ts'
+
+export type ParkingLimits = {
+  /** The waiting jobs that all keys share, and the least and the most that one key gets of those. */
+  readonly jobs: { readonly shared: number; readonly least: number; readonly most: number }
+  /** A key with so many jobs in a backoff gets no further ones. */
+  readonly retrying: number
+  /** The sequence numbers that are kept for parked events, in case a send has to wait for them. */
+  readonly turns: number
+}
+
+export type KeyLoad = LaneState & {
+  readonly waiting: number
+  readonly takenIn: number
+  readonly stop: KeyStop | null
+  readonly isBehindParked: boolean
+}
+
+/** `keys`: how many the queue has now. */
+export type Parking = { readonly rules: KeyRules; readonly limits: ParkingLimits; readonly keys: number }
+
+/** A fair queue reads on until the jobs of so many keys could begin. */
+const OPEN_KEYS_MAX = 10_000
+
+/** Returns how many more events the cursor may take before it pauses. `open`: the keys whose events could begin, and those jobs. */
+export function readingRoomOf({ isFair }: KeyRules, open: { openKeys: number; openTakenIn: number }): number {
+  return isFair ? OPEN_KEYS_MAX - open.openKeys : READY_MAX - open.openTakenIn
+}
+
+/** A key that fills many slots gets more, or its workers would wait for the topic. */
+function quotaOf({ limits, keys }: Parking, { keyHash, running, retrying }: KeyLoad): number {
+  const { shared, least, most } = limits.jobs
+  if (keyHash !== NO_KEY && retrying >= limits.retrying) return 0
+  return Math.max(least, Math.min(most, Math.floor(shared / Math.max(1, keys)))) + 2 * running
+}
+
+/** True if the next event of a key is to be parked. `added`: its jobs that the lane does not have yet. */
+export function isOverQuota(parking: Parking, lane: KeyLoad, added: number): boolean {
+  const { rules } = parking
+  // Where jobs begin in their order and nothing holds this key, its backlog is ahead of the others by right.
+  const isLimited =
+    lane.stop !== null || Number.isFinite(freeSlotsOf(rules, lane)) || rateOf(rules, lane) !== null
+  return (rules.isFair || isLimited) && lane.takenIn + added >= quotaOf(parking, lane)
+}
+
+/** True if the parked events of a key need the sequence numbers that were kept for them, since a send may wait behind. */
+export function needsKeptTurns({ isOrdered }: KeyRules, { keyHash, waiting, takenIn }: KeyLoad): boolean {
+  return isOrdered && keyHash !== NO_KEY && waiting > takenIn
+}
+
+/** Returns how many parked events of a key may become jobs now. `turns`: how many sequence numbers were kept for them. */
+export function refillOf(parking: Parking, lane: KeyLoad, turns: number): number {
+  const { rules } = parking
+  const room = Math.max(0, quotaOf(parking, lane) - lane.takenIn)
+  if (!needsKeptTurns(rules, lane)) return room
+  // The same numbers serve again and again. So no earlier job of the key may be left that could come back to its place.
+  const isClear = lane.running + lane.retrying === 0 && !(rules.deadHoldsKey && lane.holders > 0)
+  return lane.isBehindParked && isClear ? Math.min(turns, Math.max(1, room)) : 0
+}
+
+/** True if a reader should go back for a key. Others with room get their events when it passes them anyway. */
+export function runsLow(parking: Parking, lane: KeyLoad): boolean {
+  const room = refillOf(parking, lane, Number.POSITIVE_INFINITY)
+  return room > 0 && (room >= lane.takenIn || needsKeptTurns(parking.rules, lane))
+}
