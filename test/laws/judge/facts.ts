@@ -178,8 +178,11 @@ export class Facts {
   }
 
   /** Returns the job that an act names by its id, unless that can mean several. */
-  targetOf({ queue, scope: { id } }: Act): Job | undefined {
-    const [only, other] = this.#byId.get(`${queue} ${id}`) ?? []
+  targetOf({ queue, scope: { id }, asked }: Act): Job | undefined {
+    const all = this.#byId.get(`${queue} ${id}`) ?? []
+    // BullMQ's numbers begin again after `obliterate`, and a job gets only one that is free.
+    const isNumbered = all.every(({ job }) => job.way === 'bullmq' && !job.isIdChosen)
+    const [only, other] = isNumbered ? all.filter(({ heard }) => heard < asked).slice(-1) : all
     return id === undefined || other !== undefined || only?.job.isIdShared ? undefined : only?.job
   }
 

@@ -67,9 +67,12 @@ function* nothingRunsWithoutAWorker(facts: Facts): Iterable<true | Breach> {
 
 function* previewAgrees({ standstills }: Facts): Iterable<true | Breach> {
   for (const standstill of standstills)
-    for (const [queue, { jobs, unread, details }] of Object.entries(standstill.views)) {
+    for (const [queue, { jobs, unread, details, schedulers = [] }] of Object.entries(standstill.views)) {
       if (details === undefined) continue
-      const count = unread + jobs.filter(({ state }) => UNFINISHED.some(one => one === state)).length
+      const unfinished = jobs.filter(({ state }) => UNFINISHED.some(one => one === state))
+      // A purge spares the next job of each job scheduler.
+      const spared = schedulers.filter(name => unfinished.some(job => job.name === name))
+      const count = unread + unfinished.length - spared.length
       yield details.purgePreview === count ||
         breach(
           `a purge of ${queue} would drop ${details.purgePreview} jobs, and the lists and the unread events have ${count}`,

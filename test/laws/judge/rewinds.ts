@@ -35,17 +35,19 @@ export function* restoreBringsAll(facts: Facts): Iterable<true | Breach> {
       const byRunId = new Map(view.jobs.map(one => [one.runId, one]))
       for (const was of jobs) {
         const now = byRunId.get(was.runId)
-        yield (now === undefined ? mayHaveExpired(facts, was) : isSame(was, now, restored)) ||
+        yield (now === undefined ? mayHaveExpired(facts, was, view.jobs) : isSame(was, now, restored)) ||
           wrong(`${JSON.stringify(was)} is restored as ${JSON.stringify(now ?? 'nothing')}`, was.name)
       }
     }
   }
 }
 
-function mayHaveExpired(facts: Facts, { name, state }: Listed): boolean {
+function mayHaveExpired(facts: Facts, { name, id, state }: Listed, restored: readonly Listed[]): boolean {
   const job = facts.job(name)
   const isTrimmed = facts.outlastsHistory || facts.world.settings.historyMax !== undefined
-  if (state === 'completed') return job === undefined ? isTrimmed : !facts.keepsStatus(job)
+  // A run of a repeating job that has become due meanwhile replaces the completed one.
+  if (state === 'completed')
+    return job === undefined ? isTrimmed || restored.some(one => one.id === id) : !facts.keepsStatus(job)
   // A cancelled job goes with the history.
   return (
     state === 'dead' &&

@@ -31,7 +31,9 @@ export function* attemptsAreThoseOfTheQueue(facts: Facts): Iterable<true | Breac
   if (world.owner === 'bullmq') return
   const changeBefore = (at: Tick): Act | undefined =>
     acts.findLast(({ sets, heard }) => sets?.attempts !== undefined && heard < at)
-  for (const job of facts.jobs.filter(({ queue, attempts }) => queue === 'main' && attempts === null))
+  // The jobs of a job scheduler have the attempts that BullMQ gives them.
+  const jobs = facts.jobs.filter(({ way, id }) => !(way === 'cron' && id?.startsWith('repeat:')))
+  for (const job of jobs.filter(({ queue, attempts }) => queue === 'main' && attempts === null))
     for (const run of facts.runsOf(job).filter(({ library }) => library === 'dmq-queue')) {
       const change = changeBefore(run.begun)
       const attempts = change?.sets?.attempts ?? world.settings.attempts

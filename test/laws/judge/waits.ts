@@ -66,12 +66,13 @@ function* explanationHasTheCause(facts: Facts): Iterable<true | Breach> {
 
 function isCancelled(facts: Facts, { name, id }: Listed, { at }: Standstill): boolean {
   const job = facts.job(name)
+  if (job === undefined) return false
+  if (facts.cancelOf(job, at) !== undefined) return true
   // The history does not tell which of the jobs with one id a cancel has hit.
-  if (job?.isIdShared)
-    return facts.acts.some(
-      act => act.effect === 'cancel' && act.isChanged && act.scope.id === id && act.heard < at,
-    )
-  return job !== undefined && facts.cancelOf(job, at) !== undefined
+  return (
+    job.isIdShared &&
+    facts.acts.some(act => act.effect === 'cancel' && act.isChanged && act.scope.id === id && act.heard < at)
+  )
 }
 
 function* everyKeyIsListed(facts: Facts): Iterable<true | Breach> {
