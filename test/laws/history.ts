@@ -20,6 +20,8 @@ export type Job = {
   readonly isIdChosen: boolean
   /** True: other jobs have its id too. */
   readonly isIdShared: boolean
+  /** True: it reserves its id. */
+  readonly isUnique: boolean
   readonly key: string | null
   /** A field of its value, for searches. */
   readonly lot: string

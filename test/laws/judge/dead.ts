@@ -7,7 +7,7 @@ import { type Breach, breach, type Law } from './law.ts'
 
 export const DEAD: Law = {
   name: 'Dead jobs can be retried',
-  clauses: { deadJobStays, redriveRunsAll },
+  clauses: { deadJobStays, redriveRunsAll, redriveAmidWorkRunsAll },
 }
 
 /** `keepFailed` and `removeOnFail` still apply. A cancelled job goes with the history. */
@@ -47,19 +47,22 @@ function isTaken({ views }: Standstill, queue: string, id: string | null): boole
   return views[queue]!.jobs.some(one => one.id === id && UNFINISHED.some(state => state === one.state))
 }
 
+/** A retry adds a child again that is gone. That fails if another unfinished job has its id by then. */
+function mayLackItsId(facts: Facts, child: Job, before: Standstill, after: Standstill): boolean {
+  return (
+    child.isIdShared && facts.listedAt(before, child) === undefined && isTaken(after, child.queue, child.id)
+  )
+}
+
+function isRedrive({ effect, scope: { states, id }, refusal, isPartial }: Act): boolean {
+  return effect === 'retry' && states?.includes('dead') === true && id === undefined && !refusal && !isPartial
+}
+
 function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
-  for (const act of facts.acts) {
+  for (const act of facts.acts.filter(isRedrive)) {
     const around = facts.around(act)
-    const { states, key, lot, id } = act.scope
-    if (
-      around === null ||
-      act.effect !== 'retry' ||
-      !states?.includes('dead') ||
-      id !== undefined ||
-      act.refusal ||
-      act.isPartial
-    )
-      continue
+    const { key, lot } = act.scope
+    if (around === null) continue
     const [before, after] = around
     const left = facts.listableJobs.filter(
       job =>
@@ -67,6 +70,7 @@ function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
         [before, after].every(standstill => facts.listedAt(standstill, job)?.state === 'dead') &&
         !mayBeDropped(facts, job) &&
         !(job.isIdShared && isTaken(after, act.queue, job.id)) &&
+        !facts.descendantsOf(job).some(child => mayLackItsId(facts, child, before, after)) &&
         !mayBeCancelled(facts, job, act.asked),
     )
     const isWhole = (key ?? lot) === undefined && facts.world.settings.historyMax === undefined
@@ -82,5 +86,29 @@ function* redriveRunsAll(facts: Facts): Iterable<true | Breach> {
         act,
         after,
       )
+  }
+}
+
+/** Beside workers and senders a job may be dead again by the next standstill. Without children it must have begun for that. */
+function* redriveAmidWorkRunsAll(facts: Facts): Iterable<true | Breach> {
+  const mayBeReserved = ({ queue, id }: Job): boolean =>
+    facts.jobs.some(one => one.isUnique && one.queue === queue && one.id === id)
+  for (const act of facts.acts.filter(one => isRedrive(one) && facts.around(one) === null)) {
+    const before = facts.standstillBefore(act.asked)
+    const after = facts.standstillAfter(act.heard)
+    if (before === undefined || after === undefined || facts.haveLocksEnded(before.at, after.at)) continue
+    const mayBeCancelledEver = (job: Job): boolean =>
+      facts.removalsOf(job).some(({ effect, asked }) => effect === 'cancel' && asked < after.at)
+    for (const job of facts.listableJobs)
+      if (
+        facts.listedAt(before, job)?.state === 'dead' &&
+        facts.isInScope(job, act.queue, act.scope) &&
+        facts.childrenOf(job).length === 0 &&
+        !mayBeReserved(job) &&
+        !mayBeCancelledEver(job)
+      )
+        yield facts.listedAt(after, job)?.state !== 'dead' ||
+          facts.runsOf(job).some(({ begun }) => begun > before.at && begun < after.at) ||
+          breach(`${act.call} has left ${job.name} dead`, [job], before, act, after)
   }
 }

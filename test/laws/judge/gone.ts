@@ -31,7 +31,8 @@ function* staysAway(facts: Facts, act: Act): Iterable<true | Breach> {
       lateRetryOf(facts, act, target),
     )
     const runs = facts.runsOf(job).filter(({ begun }) => begun > act.heard && begun < until)
-    const late = runs.find(({ begun }) => begun > next.at)
+    // No worker can have been given a child that a handler has added only afterwards.
+    const late = runs.find(({ begun }) => begun > next.at || facts.sendOf(job).asked > act.heard)
     if (runs.length > 0) given.push(job)
     const isThere = (at: typeof next): boolean =>
       job === target && act.effect === 'remove'

@@ -71,6 +71,7 @@ export class Drafts {
     const attempts = way === 'bullmq' || happens(hasOptions, 0.25) ? chance.between(1, 3) : null
     const priority = happens(has.priorities && hasOptions, 0.5) ? chance.between(1, 3) : 0
     const keepsNothing = happens(has.noHistory && hasOptions && isAlone, 0.5)
+    const unique = isIdShared ? chance.pick([undefined, 'untilDone', '1h']) : undefined
     const job: Job = {
       name,
       queue,
@@ -78,6 +79,7 @@ export class Drafts {
       id: isIdShared ? `shared-${chance.between(1, 2)}` : isIdChosen ? name : null,
       isIdChosen,
       isIdShared,
+      isUnique: unique !== undefined,
       key,
       lot: chance.pick(LOTS),
       priority,
@@ -110,7 +112,7 @@ export class Drafts {
     return {
       job,
       hasOwnKey: hasOwnKey && key !== null,
-      unique: isIdShared ? chance.pick([undefined, 'untilDone', '1h']) : undefined,
+      unique,
       children: this.childrenOf(chance, job, { ...frame, fanOut }),
     }
   }

@@ -240,6 +240,14 @@ const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
       .send('a')
       .run('a', 'rejected')
       .between({ a: 'dead' }, ['retry', { states: ['dead'] }], { a: bad ? 'dead' : 'available' }),
+  redriveAmidWorkRunsAll(s, bad) {
+    s.send('a')
+      .run('a', 'rejected')
+      .look({ a: 'dead' })
+      .act('retry', { states: ['dead'] })
+    if (!bad) s.run('a', 'rejected')
+    s.look({ a: 'dead' })
+  },
 
   shareHolds: (s, bad) => s.within({ room: 100 }).look({}, { links: bad ? 5_000 : 100 }),
   neighbourHasRoom: (s, bad) =>
@@ -471,4 +479,49 @@ test('a redrive may leave a cancelled child whose parent was retried only if tha
     return breachesOf(story, 'redriveRunsAll')
   }
   assert.deepEqual([breaches(true), breaches(false)], [0, 1])
+})
+
+test('the preview of a purge leaves out the next job of a job scheduler', () => {
+  const breaches = (purgePreview: number) => {
+    const view = { schedulers: ['cron-3'], ...close({ purgePreview }) }
+    return breachesOf(new Story().look({ 'cron-3': 'scheduled' }, view), 'previewAgrees')
+  }
+  assert.deepEqual([breaches(0), breaches(1)], [0, 1])
+})
+
+test('a child may begin just after a cancel, unless it is added only then', () => {
+  const breaches = (isAddedAfter: boolean) => {
+    const story = new Story().send(isAddedAfter ? 'a' : 'a a/0').act('cancel', { id: 'a' }, DONE)
+    if (isAddedAfter) story.send('a/0', { isAddedLater: true })
+    return breachesOf(story.run('a/0').look({ a: 'dead' }), 'cancelledFlowStaysDead')
+  }
+  assert.deepEqual([breaches(false), breaches(true)], [0, 1])
+})
+
+test('a redrive amid work may leave a dead job only if a unique one has had its id', () => {
+  const breaches = (isUnique: boolean) => {
+    const story = new Story().send('a', { isIdShared: true }).run('a', 'rejected').look({ a: 'dead' })
+    story.send('b', { id: 'a', isIdShared: true, isUnique }).act('retry', { states: ['dead'] })
+    return breachesOf(story.run('b').look({ a: 'dead', b: 'completed' }), 'redriveAmidWorkRunsAll')
+  }
+  assert.deepEqual([breaches(true), breaches(false)], [0, 1])
+})
+
+test('a redrive may leave a parent whose removed child finds its id taken', () => {
+  const breaches = (id: string) => {
+    const story = new Story().send('a').send('a/0 b', { id: 'x', isIdShared: true })
+    const [before, after] = [
+      { state: 'dead', id },
+      { state: 'available', id },
+    ] as const
+    story.between({ a: 'dead', b: before }, ['retry', { states: ['dead'] }], { a: 'dead', b: after })
+    return breachesOf(story, 'redriveRunsAll')
+  }
+  assert.deepEqual([breaches('x'), breaches('y')], [0, 1])
+})
+
+test('a number that BullMQ has given twice means the later job', () => {
+  const numbered = { way: 'bullmq', id: '1', isIdChosen: false } as const
+  const story = new Story().send('a', numbered).send('b', numbered).act('remove', { id: '1' }, DONE)
+  assert.equal(breachesOf(story.look({ b: 'available' }), 'removedJobStaysAway'), 1)
 })

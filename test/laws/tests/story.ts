@@ -54,6 +54,7 @@ export class Story {
         id: name,
         isIdChosen: true,
         isIdShared: false,
+        isUnique: false,
         key: null,
         lot: 'lot-a',
         priority: 0,
