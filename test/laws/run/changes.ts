@@ -15,13 +15,18 @@ const NOT_THAT_JOB = ['UNKNOWN_JOB', 'AMBIGUOUS_JOB', 'JOB_ID_TAKEN']
 
 // One job.
 
+/** On so many kinds of jobs one step makes its call. */
+const KINDS_MAX = 4
+
+type Target = { readonly queue: string; readonly id: string }
+
 /** Operators go for what a list has shown them, and mostly for what is in trouble. */
 export function targetOf(
   { scene, lastStandstill }: Stage,
   chance: Chance,
   states: readonly State[],
   isWanted = (_: Job) => true,
-): Pick<Job, 'queue' | 'way'> & { id: string } {
+): Target {
   const known = [...scene.jobs.values()].filter(
     job =>
       job.id !== null &&
@@ -35,8 +40,8 @@ export function targetOf(
   const names = new Set(listed.map(({ name }) => name))
   const shown = known.filter(({ name }) => names.has(name))
   const choices = shown.length > 0 && chance.happens(0.7) ? shown : known.slice(-20)
-  const { queue, way, id } = chance.pick(choices) ?? { queue: 'main', way: 'dmq-queue', id: 'none' }
-  return { queue, way, id: id! }
+  const { queue, id } = chance.pick(choices) ?? { queue: 'main', id: 'none' }
+  return { queue, id: id! }
 }
 
 function userOf({ has }: World, chance: Chance): User {
@@ -53,24 +58,82 @@ type Single = Pick<
   readonly run: (stage: Stage, queue: string, id: string, user: User, chance: Chance) => Promise<Report>
 }
 
-function single({ weight, states, isWanted, run, mayFailWith = [], ...intent }: Single): Step {
+/** A call on one job, which other steps can make on a job of their choice. */
+export type SingleStep = Step & {
+  readonly effect: Intent['effect']
+  readonly isWanted: (stage: Stage, job: Job) => boolean
+  readonly on: (stage: Stage, chance: Chance, call: string, target: Target) => [Intent, () => Promise<Report>]
+}
+
+function single({
+  weight,
+  states,
+  isWanted = () => true,
+  run,
+  mayFailWith = [],
+  ...intent
+}: Single): SingleStep {
+  const on: SingleStep['on'] = (stage, chance, call, { queue, id }) => {
+    const user = call.startsWith('Queue.') ? userOf(stage.scene.world, chance) : 'admin'
+    const codes = [...NOT_THAT_JOB, ...mayFailWith, ...(user === 'admin' ? [] : NOT_ALLOWED)]
+    return [
+      { ...intent, call, queue, scope: { id }, mayFailWith: codes },
+      () => run(stage, queue, id, user, chance),
+    ]
+  }
   return {
     weight,
-    run(stage, chance, call) {
-      const user = call.startsWith('Queue.') ? userOf(stage.scene.world, chance) : 'admin'
-      return stage.act(chance, () => {
-        const { queue, id } = targetOf(stage, chance, states, job => isWanted?.(stage, job) ?? true)
-        const codes = [...NOT_THAT_JOB, ...mayFailWith, ...(user === 'admin' ? [] : NOT_ALLOWED)]
-        return [
-          { ...intent, call, queue, scope: { id }, mayFailWith: codes },
-          () => run(stage, queue, id, user, chance),
-        ]
-      })
+    effect: intent.effect,
+    isWanted,
+    on,
+    async run(stage, chance, call) {
+      const wants = (job: Job): boolean => isWanted(stage, job)
+      // A standstill of a full node takes long.
+      if (stage.scene.world.room !== null || chance.happens(0.5))
+        return stage.act(chance, () => on(stage, chance, call, targetOf(stage, chance, states, wants)))
+      if (chance.happens(0.5)) await stage.catchUp()
+      await stage.standStill()
+      for (const target of oneOfEachKind(stage, chance, states, wants).take(KINDS_MAX))
+        await stage.actAtStandstill(...on(stage, chance, call, target))
     },
   }
 }
 
-const isParent = ({ scene }: Stage, { name }: Job): boolean => scene.jobs.has(`${name}/0`)
+/**
+ * Among all jobs a dead child or a delayed parent is too rare to be drawn. So this yields a job for each state and place in a flow,
+ * each from the standstill that is the last by then.
+ */
+function* oneOfEachKind(
+  stage: Stage,
+  chance: Chance,
+  states: readonly State[],
+  isWanted: (job: Job) => boolean,
+): Generator<Target> {
+  for (const met = new Set<string>(); ;) {
+    const jobs = listedJobs(stage).filter(({ job, state }) => states.includes(state) && isWanted(job))
+    const kinds = Map.groupBy(
+      jobs,
+      ({ job, state }) => `${state} ${job.parent === null} ${isParent(stage, job)}`,
+    )
+    const kind = chance.pick([...new Set(kinds.keys()).difference(met)])
+    if (kind === undefined) return
+    met.add(kind)
+    const { queue, id } = chance.pick(kinds.get(kind)!).job
+    yield { queue, id: id! }
+  }
+}
+
+/** Returns the jobs of the last standstill whose ids their senders know. */
+export function listedJobs({ scene, lastStandstill }: Stage): { job: Job; state: State }[] {
+  return Object.values(lastStandstill?.views ?? {})
+    .flatMap(({ jobs }) => jobs)
+    .flatMap(({ name, state }) => {
+      const job = scene.jobs.get(name)
+      return job === undefined || job.id === null ? [] : { job, state }
+    })
+}
+
+export const isParent = ({ scene }: Stage, { name }: Job): boolean => scene.jobs.has(`${name}/0`)
 const REMOVE = { effect: 'remove', takesDescendants: true, states: STATES } as const
 const RETRY = { effect: 'retry', states: ['dead', 'dead', 'retrying', 'scheduled'] } as const
 const CANCEL = { effect: 'cancel', takesDescendants: true, states: ['blocked'], isWanted: isParent } as const
@@ -95,7 +158,7 @@ function ofBullmqJob(act: (job: import('bullmq').Job) => Promise<unknown>): Sing
   }
 }
 
-const SINGLE: Steps = {
+export const SINGLE: Readonly<Record<string, SingleStep>> = {
   'Queue.remove': single({
     ...REMOVE,
     weight: () => 3,
@@ -132,7 +195,7 @@ const SINGLE: Steps = {
     isForDelayed: true,
     states: ['scheduled', 'blocked'],
     isWanted: (_, { isDelayed }) => isDelayed,
-    weight: ({ has }) => has.delays && 3,
+    weight: ({ has }) => has.delays && (has.flows ? 8 : 3),
     run: ({ scene }, queue, id) =>
       scene
         .queue(queue)

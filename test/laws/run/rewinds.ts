@@ -3,13 +3,28 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { Tick } from '../history.ts'
 import { QUEUES } from '../world.ts'
+import { sendTogether } from './sends.ts'
 import type { Stage } from './stage.ts'
 import type { Steps } from './step.ts'
 
 const TOPICS = QUEUES.flatMap(queue => ['--topic', queue])
 
-/** Its first run is amid the work, and leaves files that the second must go on with. */
-async function backUp(stage: Stage, call: string): Promise<void> {
+const JOBS_IN_BATCH = 15
+
+function sendBatch(stage: Stage, chance: Chance): Promise<void> {
+  const frame = { queue: chance.pick(['main', ...QUEUES]), way: chance.pick(stage.scene.world.senders) }
+  return sendTogether(
+    stage,
+    chance,
+    Array.from({ length: JOBS_IN_BATCH }, () => stage.drafts.draw(chance, frame)),
+  )
+}
+
+/**
+ * Its first run is amid the work, and leaves files that the second must go on with. Most backups come early in a seed, so it sees to
+ * jobs that have ended, and to some that have not begun.
+ */
+async function backUp(stage: Stage, chance: Chance, call: string): Promise<void> {
   const { scene } = stage
   const folder = scene.backup?.folder ?? scene.newFolder()
   const copy = () =>
@@ -17,6 +32,12 @@ async function backUp(stage: Stage, call: string): Promise<void> {
       .dmq('copy', '--from', `kafka://${scene.cluster.brokers[0]}`, '--to', folder, ...TOPICS)
       .then(() => ({}))
   await stage.ask(call, copy)
+  if (chance.happens(0.75)) {
+    await sendBatch(stage, chance)
+    await stage.catchUp()
+  }
+  await stage.workers.pause()
+  if (chance.happens(0.5)) await sendBatch(stage, chance)
   await stage.standStill()
   await stage.actAtStandstill({ call, queue: 'main', effect: 'none', scope: {} }, copy)
   scene.backup = { folder, at: stage.lastStandstill!.at }
@@ -71,7 +92,7 @@ export const REWINDS: Steps = {
     weight: ({ has }) => has.restores && 14,
     run: (stage, chance) =>
       stage.scene.backup === null || chance.happens(0.25)
-        ? backUp(stage, 'dmq copy, to a folder')
+        ? backUp(stage, chance, 'dmq copy, to a folder')
         : restore(stage, 'dmq copy --finish'),
   },
   'dmq queue delete --yes, and the queues are made again': {

@@ -153,6 +153,13 @@ function addBulk(stage: Stage, call: string, drafts: readonly Draft[]): Promise<
   })
 }
 
+/** Sends jobs of one queue in one call of the library that they were drawn for. */
+export function sendTogether(stage: Stage, chance: Chance, drafts: readonly Draft[]): Promise<void> {
+  return drafts[0]!.job.way === 'bullmq'
+    ? addBulk(stage, 'BullMQ Queue.addBulk', drafts)
+    : sendMany(stage, chance, 'Queue.sendMany', drafts)
+}
+
 /** So many keys that equal shares, or a weight that gives one slot, stay below half of what the weight is due. */
 const RIVALS = ['k1', 'k2', 'k3', 'k4']
 const JOBS_IN_CONTEST = { ofRival: 60, ofWeighted: 150 }
@@ -170,8 +177,7 @@ export async function contest(stage: Stage, chance: Chance): Promise<void> {
   ]
   const { workers } = stage
   await workers.pause()
-  if (owner === 'bullmq') await addBulk(stage, 'BullMQ Queue.addBulk', drafts)
-  else await sendMany(stage, chance, 'Queue.sendMany', drafts)
+  await sendTogether(stage, chance, drafts)
   await stage.standStill()
   await workers.resume()
   await until('the jobs of the contest have begun', async () => workers.begun >= drafts.length)

@@ -52,18 +52,19 @@ export class Stage {
     const isStill = chance.happens(0.4)
     if (isStill) await this.standStill()
     const [intent, run] = draw()
-    const report = await this.record(intent, run, isStill)
+    if (isStill) return this.actAtStandstill(intent, run)
+    await this.record(intent, run, false)
+    if (chance.happens(0.3)) await this.standStill()
+  }
+
+  /** The workers must stand still already. */
+  async actAtStandstill(intent: Intent, run: () => Promise<Report>): Promise<void> {
+    const report = await this.record(intent, run, true)
     const { effect, queue, scope, takesDescendants, isPartial } = intent
     const root = this.scene.jobs.get(scope.id ?? '')
-    if (
-      isStill &&
-      report.isChanged &&
-      !isPartial &&
-      root?.queue === queue &&
-      (takesDescendants || effect === 'retry')
-    )
+    if (report.isChanged && !isPartial && root?.queue === queue && (takesDescendants || effect === 'retry'))
       await this.glimpse(intent.call, root.name, effect !== 'retry')
-    if (isStill || chance.happens(0.3)) await this.standStill()
+    await this.standStill()
   }
 
   /** Looks at once at what a call on a flow has done. A standstill must follow. A full node adds children whenever it has room. */
@@ -72,12 +73,6 @@ export class Stage {
     if (scene.world.room !== null) return
     const names = await unfinishedNames(scene)
     scene.events.push({ type: 'glimpse', at: scene.tick(), call, root, removes, names })
-  }
-
-  /** The workers must stand still already. */
-  async actAtStandstill(intent: Intent, run: () => Promise<Report>): Promise<void> {
-    await this.record(intent, run, true)
-    await this.standStill()
   }
 
   /** Makes a call that changes no job. */

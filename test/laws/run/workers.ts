@@ -166,12 +166,19 @@ export class Workers {
     return this.#drafts.scripts.get(name)?.deeds.shift()
   }
 
+  /** A handler that is going to hang also does so between two children that it adds. */
+  #isSlow({ name }: Job): boolean {
+    return this.#drafts.scripts.get(name)?.deeds[0] === 'hangs'
+  }
+
+  async #hangs(signal?: AbortSignal): Promise<void> {
+    if (this.#hang === null || signal?.aborted) return
+    await Promise.race([this.#hang.promise, ...(signal === undefined ? [] : [once(signal, 'abort')])])
+  }
+
   /** Those that are the same in both libraries. */
   async #endingOf(deed: Deed | undefined, signal?: AbortSignal): Promise<Ending> {
-    if (deed === 'hangs' && this.#hang !== null) {
-      const { promise } = this.#hang
-      await Promise.race([promise, ...(signal === undefined ? [] : [once(signal, 'abort')])])
-    }
+    if (deed === 'hangs') await this.#hangs(signal)
     if (deed === 'throws') return { outcome: 'failed', end: throwing(new Error('it fails by its script')) }
     if (deed === 'returnsTooMuch') return { outcome: 'unstorable', end: () => 'x'.repeat(1_100_000) }
     if (deed !== 'returnsCycle') return { outcome: 'succeeded', end: () => 'done' }
@@ -221,12 +228,15 @@ export class Workers {
         call,
         this.#scene.tick(),
       )
-    if (count <= 10 && chance.happens(0.5)) {
+    const isSlow = count <= 10 && this.#isSlow(parent)
+    if (count <= 10 && chance.happens(0.5) && !isSlow) {
       add(children, 'WaitFor')
       return { outcome: 'waited', end: throwing(new WaitFor(children.map(newChildOf))) }
     }
-    for (let i = 0; i < count; i += CHILDREN_AT_ONCE) {
-      const part = children.slice(i, i + CHILDREN_AT_ONCE)
+    const atOnce = isSlow ? 1 : CHILDREN_AT_ONCE
+    for (let i = 0; i < count; i += atOnce) {
+      if (i > 0 && isSlow) await this.#hangs(own.signal)
+      const part = children.slice(i, i + atOnce)
       const sends = add(part, 'job.addChildren')
       await own.addChildren(part.map(newChildOf))
       for (const sent of sends) Object.assign(sent, { outcome: 'stored', heard: this.#scene.tick() })
@@ -259,7 +269,7 @@ export class Workers {
     for (const [i, draft] of all.slice(0, -1).entries()) {
       const job = i === 0 ? first : draft.job
       if (!isLacking(job)) continue
-      if (i > 0 && this.#hang !== null && chance.happens(0.3)) await this.#hang.promise
+      if (i > 0 && (this.#isSlow(parent) || chance.happens(0.3))) await this.#hangs()
       await add(draft, job)
     }
     if ((await own.getDependenciesCount({ unprocessed: true })).unprocessed) return true

@@ -8,7 +8,7 @@ import { Tally } from '../tally.ts'
 const PATIENCE_MS = 150_000
 
 /** The first in which the topic of a queue is made again, and gets events afterwards. */
-const NEW_TOPIC = 118
+const NEW_TOPIC = 166
 /** For more: npm run laws. */
 const SEEDS = [1, 2, 3, ...Array.from({ length: 20 }, (_, i) => 11 + i), NEW_TOPIC]
 
