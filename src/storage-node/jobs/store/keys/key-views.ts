@@ -42,7 +42,7 @@ function ordersOf(
     return more === 0 ? hasOlderJob(a, b) : more > 0
   }
   return {
-    largest: { has: lane => lane.unfinished + lane.parked + counted(lane).dead > 0, goesFirst: isLarger },
+    largest: { has: lane => lane.unfinished + counted(lane).dead > 0, goesFirst: isLarger },
     oldest: { has: lane => lane.waiting > 0, goesFirst: hasOlderJob },
     failures: { has: lane => failuresOf(lane) > 0, goesFirst: (a, b) => failuresOf(a) > failuresOf(b) },
     full: { has: lane => isFull(rules, lane), goesFirst: isLarger },

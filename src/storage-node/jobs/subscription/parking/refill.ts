@@ -13,7 +13,7 @@ import { hasOrigin, type Span, spanFrom } from './spans.ts'
 /** `keyHash` null: its key cannot be told any more. */
 export type Found = { readonly event: Event; readonly job: EventJob; readonly keyHash: number | null }
 
-/** The offsets from `from` up to `end` were read for `target`, within its range. `found`: those of their events that may be parked ones. */
+/** The offsets from `from` up to `end` were read for `target`. `found`: those of their events that may be parked ones. */
 export type Pass = {
   readonly target: Span
   readonly from: number

@@ -112,10 +112,12 @@ export class SecondReader {
     const servedAt = ++this.#passes
     const source = await this.#sourceAt(topic, target, from)
     if (typeof source === 'boolean') return source
-    const peeked = await source.peek(topics, { events: ROUND.events, bytes: ROUND.bytes })
-    const events = peeked.filter(({ offset }) => offset <= target.last)
-    const end = Math.min(target.last + 1, source.moveAfter(peeked.length).next)
-    const found = await this.#foundAmong(topic, target, events)
+    const events = await source.peek(topics, { events: ROUND.events, bytes: ROUND.bytes })
+    const all = await this.#foundAmong(topic, target, events)
+    // Behind the target's range, an event whose key cannot be told may be one that the cursor has made a job.
+    const doubtful = all.find(({ event, keyHash }) => keyHash === null && event.offset > target.last)
+    const end = doubtful?.event.offset ?? source.moveAfter(events.length).next
+    const found = all.filter(({ event }) => event.offset < end)
     if (store.capacity() < found.length) await freeCapacity(found.length)
 
     const isCurrent = (): boolean =>
