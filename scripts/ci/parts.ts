@@ -141,10 +141,10 @@ export const WEEKLY: readonly Part[] = [
   {
     name: 'soaks',
     about:
-      'records, tiers and transactions under loss of power, a year of use, a very large cluster, and a very large flow',
+      'records, tiers and transactions under loss of power, a year of use, a very large cluster, a very large flow, and a very large import',
     install: '.ci/clients python seaweedfs',
     // Each takes both cores.
-    steps: ['records', 'tiers', 'transactions', 'year', 'stalls', 'large-flow'].map(name =>
+    steps: ['records', 'tiers', 'transactions', 'year', 'stalls', 'large-flow', 'large-import'].map(name =>
       npm('test', `test/soak/long/${name}.ts`),
     ),
   },
