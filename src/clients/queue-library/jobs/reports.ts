@@ -15,12 +15,12 @@ import { type Codec, contentOfValue, jsonIfAny, jsonOf } from '../job-value.ts'
 import type { Job } from '../types.ts'
 import type { Verdict } from '../verdicts.ts'
 import type { JobCalls } from './job-calls.ts'
+import { ReportBacklog, unheeded } from './report-backlog.ts'
 
 export type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
 
 export class Reports implements Reporting {
-  /** Resolves when all so far are stored or refused. */
-  sent: Promise<unknown> | undefined
+  readonly #backlog: ReportBacklog
   readonly #calls: JobCalls
   readonly #job: { readonly id: string; readonly lock: number }
   readonly #report: (error: unknown) => void
@@ -35,10 +35,16 @@ export class Reports implements Reporting {
     this.#codec = codec
     this.#job = { id, lock: lock! }
     this.#report = report
+    this.#backlog = new ReportBacklog(report)
+  }
+
+  /** {@link ReportBacklog.sent} */
+  get sent(): Promise<void> | undefined {
+    return this.#backlog.sent
   }
 
   readonly progress = (value: unknown): Promise<void> =>
-    this.#send(() => ({
+    this.#send('progress', 1, () => ({
       update: {
         ...this.#job,
         progress: within('progress', jsonOf(value, this.#codec.isLossy), STATUS_LIMITS.progressLength),
@@ -46,19 +52,22 @@ export class Reports implements Reporting {
     }))
 
   readonly log = (line: string): Promise<void> =>
-    this.#send(() => {
+    this.#send('log', STATUS_LIMITS.logLines, () => {
       if (typeof line !== 'string') throw invalid(`the line is ${shown(line)}; expected a text`)
       return { log: { ...this.#job, line: within('line', line, STATUS_LIMITS.logLength) } }
     })
 
   readonly update = (value: unknown): Promise<void> =>
-    this.#send(() => ({ update: { ...this.#job, value: contentOfValue(value, this.#codec) } }))
+    this.#send('value', 1, () => ({ update: { ...this.#job, value: contentOfValue(value, this.#codec) } }))
 
-  #send(changeOf: () => Change): Promise<void> {
-    const sending = (async () => void (await this.#calls.change(changeOf())))()
-    // Handlers seldom await their progress, and its failure must not end their process.
-    this.sent = Promise.all([this.sent, sending.catch(this.#report)]).then(() => {})
-    return sending
+  #send(kind: string, kept: number, changeOf: () => Change): Promise<void> {
+    try {
+      const change = changeOf()
+      return this.#backlog.add(kind, kept, () => this.#calls.change(change))
+    } catch (error) {
+      this.#report(error)
+      return unheeded(Promise.reject(error))
+    }
   }
 }
 
