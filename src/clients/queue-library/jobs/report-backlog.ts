@@ -54,7 +54,7 @@ export class ReportBacklog {
 
 function newWaiting(): Waiting {
   const stored = Promise.withResolvers<void>()
-  unheeded(stored.promise)
+  void unheeded(stored.promise)
   return { sends: [], stored }
 }
 
