@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { Job, Queue, QueueSettings } from '../../src/clients/queue-library/index.ts'
+import type { Job, Queue, QueueOptions, QueueSettings } from '../../src/clients/queue-library/index.ts'
 import { avroOf, registerUploads } from '../harness/avro-events.ts'
 import { Chance } from '../harness/chance.ts'
 import { runCommand } from '../harness/cli.ts'
@@ -17,7 +17,7 @@ before(async () => {
 afterEach(() => scene.clear())
 after(() => scene?.[Symbol.asyncDispose]())
 
-const create = (name: string, settings: QueueSettings) =>
+const create = (name: string, settings: QueueSettings & QueueOptions<any>) =>
   scene.connect().createQueue<any>(name, { backoff: 'off', lockMs: HOUR_MS, ...settings })
 const numbers = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
 const write = (topic: string, key: string | null, values: unknown[]) =>
@@ -70,6 +70,7 @@ test('only the parked events that could begin count for autoscaling', async () =
   const all = {
     free: [{}, 30],
     ordered: [{ order: 'key' }, 1],
+    rated: [{ ratePerKey: '1/s' }, 1],
     limited: [{ maxRunningPerKey: 5 }, 5],
   } as const
   for (const [name, [settings, startable]] of Object.entries(all)) {
@@ -153,6 +154,55 @@ test('parked events keep the where and the keyBy by which they were read', async
   assert.deepEqual(
     (await drain(queue)).map(({ key, value }) => [key, value.n]),
     numbers(10).map(n => ['acme', n]),
+  )
+})
+
+test('events that ran under another keyBy do not run again when the first one is back', async () => {
+  const queue = await create('back', { fair: true, keyBy: 'tenant' })
+  for (const [step, keyBy] of ['tenant', 'user', 'tenant'].entries()) {
+    await create('back', { keyBy })
+    await write(
+      'back',
+      null,
+      numbers(5, 5 * step).map(n => ({ n, tenant: 'acme', user: `${n}` })),
+    )
+    await scene.cluster.jobs('back')
+  }
+  assert.deepEqual(
+    (await valuesOf(queue)).map(({ n }) => n).sort((a, b) => a - b),
+    numbers(15),
+  )
+})
+
+test('a replay of parked keys runs each event once more, in its order', async () => {
+  const queue = await create('again', { order: 'key' })
+  const keys = numbers(600).map(n => `${Math.floor(n / 100)}`)
+  for (const from of numbers(6))
+    await scene.cluster.produce(
+      'again',
+      ...numbers(100, 100 * from).map(n => ({
+        key: keys[n]!,
+        value: `${n}`,
+        headers: { pad: 'p'.repeat(700) },
+      })),
+    )
+  for (const isReplay of [false, true]) {
+    if (isReplay) await queue.replay({ from: 'earliest' })
+    const jobs = (await drain(queue)).sort((a, b) => Number(a.key) - Number(b.key))
+    assert.deepEqual(
+      jobs.map(({ value }) => value),
+      numbers(600),
+    )
+  }
+})
+
+test('no queue starts at the offsets of another, which are no place in its topic', async () => {
+  await create('first', {})
+  await write('first', 'acme', [1])
+  await scene.cluster.jobs('first')
+  await assert.rejects(
+    create('second', { topic: 'first', from: { group: 'first' } }),
+    /from names the consumer group/,
   )
 })
 

@@ -57,7 +57,10 @@ export async function takeEvents(
     return { added: 0, isHeldUp: true }
 
   const counts = new Map(sources.values().map(source => [source, 0]))
-  const parker = new Parker(parked, transaction, cursor, merge !== undefined)
+  const parker = new Parker(parked, transaction, cursor, {
+    selected: round.selected,
+    isMerged: merge !== undefined,
+  })
   const stopped = new Set<number>()
   let isHeldUp = false
   for (const event of events) {

@@ -335,7 +335,7 @@ export class KeyLanes implements Watcher {
     sums.waiting += by * waiting
     sums.available += by * available
     sums.unblocked += by * unblocked
-    sums.openTakenIn += by * Math.min(available, takenIn)
+    sums.openTakenIn += by * Math.min(available, unblocked, takenIn)
     if (available > 0 && takenIn > 0) sums.openKeys += by
     if (isBehindBarrier || isBehindParked) sums.behindBarrier += by * waiting
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)

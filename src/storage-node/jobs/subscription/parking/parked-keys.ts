@@ -9,7 +9,7 @@ import type { Store } from '../../store/store.ts'
 import type { OpenTransaction } from '../../store/transaction.ts'
 import { type Cursor, isPurgeOf, type Purge, withLost, withoutPassedPurges } from '../cursor.ts'
 import type { StoredCursor } from '../stored-cursor.ts'
-import { type Span, spanBefore } from './spans.ts'
+import { inTheirOrder, type Span, spanBefore } from './spans.ts'
 
 /** A row of a span takes no more, beside the settings in it. */
 const ROW_BYTES = 400
@@ -19,8 +19,10 @@ export type ParkedKey = { spans: readonly Span[]; next: number; servedAt: number
 
 /** The spans of a queue's parked keys, as its last transaction has left them. */
 export class ParkedKeys {
-  /** The spans up to this serial take no further events that `keyBy` has given their keys. */
+  /** The spans up to this serial take no further events. */
   closedUpTo = 0
+  /** The `where` and the `keyBy` of this leader's last round. */
+  selected = ''
   /** It grows whenever records that a reader has fetched may be gone. */
   cuts = 0
   readonly all = new Map<number, ParkedKey>()
@@ -82,10 +84,8 @@ export class ParkedKeys {
     // In the order of the log, neighbours share the read of their batch.
     const rows = store.table.slice('parked').sort((a, b) => a.offset - b.offset)
     const found = await Array.fromAsync(rows, row => store.valueAt<Span>(row, 'parked'))
-    const spans = found.filter(span => span !== undefined).sort((a, b) => a.serial - b.serial)
+    const spans = found.filter(span => span !== undefined).sort(inTheirOrder)
     for (const [keyHash, own] of Map.groupBy(spans, span => span.keyHash)) this.set(keyHash, own)
-    // The last leader may have met an event whose key it could not tell.
-    this.closedUpTo = spans.at(-1)?.serial ?? 0
   }
 
   set(keyHash: number, spans: readonly Span[]): void {
@@ -172,12 +172,12 @@ export class SpanChanges {
     return this.#spans.get(keyHash) ?? this.#parked.all.get(keyHash)?.spans ?? NO_SPANS
   }
 
-  /** Stores a new last span of its key, or the next version of one. */
+  /** Stores a new span of its key, or the next version of one. */
   put(span: Span): void {
     const spans = this.of(span.keyHash)
     const index = spans.findLastIndex(({ serial }) => serial === span.serial)
     if (index < 0) withoutLimit(this.#transaction)(1)
-    this.#spans.set(span.keyHash, index < 0 ? [...spans, span] : spans.with(index, span))
+    this.#spans.set(span.keyHash, index < 0 ? [...spans, span].sort(inTheirOrder) : spans.with(index, span))
     this.#change(span, span)
   }
 

@@ -5,7 +5,10 @@ import { hasMark, MARKS, sequenceOf } from '../../rules/table/turn.ts'
 import type { OpenTransaction } from '../../store/transaction.ts'
 import type { Cursor } from '../cursor.ts'
 import { type ParkedKeys, SpanChanges } from './parked-keys.ts'
-import { type Arrival, spanWith } from './spans.ts'
+import { type Arrival, type Origin, spanWith } from './spans.ts'
+
+/** `isMerged`: the partitions are read in another order than a barrier numbers them. */
+type Reading = { readonly selected: Pick<Origin, 'where' | 'keyBy'>; readonly isMerged: boolean }
 
 /** Decides, for one round of the cursor or of a replay, which events are parked. */
 export class Parker {
@@ -16,19 +19,29 @@ export class Parker {
   readonly #lanes: KeyLanes | null
   /** A barrier's sequence numbers below this may be lower than those of earlier events with the same key. */
   readonly #trustedFrom: number
+  readonly #keepsPartitionOrder: boolean
   /** By key, the jobs of this round. */
   readonly #added = new Map<number, number>()
   readonly #sends = new Map<string, number>()
   #parking: Parking | undefined
 
-  /** `isMerged`: the partitions are read in another order than a barrier numbers them. */
-  constructor(parked: ParkedKeys, transaction: OpenTransaction, cursor: Cursor, isMerged: boolean) {
+  constructor(
+    parked: ParkedKeys,
+    transaction: OpenTransaction,
+    cursor: Cursor,
+    { selected, isMerged }: Reading,
+  ) {
     this.changes = new SpanChanges(parked, transaction)
     this.#parked = parked
     this.#transaction = transaction
     // The records of a share group bring attempts and ids, which only the cursor can ask for.
     this.#lanes = cursor.takeOver === undefined ? transaction.store.keys.lanes : null
     this.#trustedFrom = isMerged ? Number.POSITIVE_INFINITY : (cursor.unparkedTurn ?? 0)
+    this.#keepsPartitionOrder = isMerged && selected.keyBy === ''
+    // Other settings, or those of another leader, have made jobs of events that these would find in a span.
+    const settings = JSON.stringify([selected.where, selected.keyBy])
+    if (parked.selected !== settings) this.closeSpans()
+    parked.selected = settings
   }
 
   get isActive(): boolean {
@@ -42,7 +55,7 @@ export class Parker {
 
   /** Returns false if the event is to be a job at once. */
   parks(arrival: Arrival): boolean {
-    const { keyHash, origin } = arrival
+    const { keyHash } = arrival
     const spans = this.changes.of(keyHash)
     const added = this.#added.get(keyHash) ?? 0
     if (spans.length === 0 && !this.#mustWait(arrival, added)) {
@@ -52,7 +65,8 @@ export class Parker {
     const transaction = this.#transaction
     const span = spanWith(spans, arrival, {
       sendAfter: turn => this.#sendAfter(keyHash, turn),
-      closedUpTo: origin.keyBy === '' ? 0 : this.#parked.closedUpTo,
+      closedUpTo: this.#parked.closedUpTo,
+      isMerged: this.#keepsPartitionOrder,
       turns: transaction.store.steps.parking.turns,
       reserve(count) {
         const { counters } = transaction

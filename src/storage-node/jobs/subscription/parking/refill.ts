@@ -1,6 +1,7 @@
 // The transaction that makes jobs of parked events. It serves each key whose next event lies in the range that was read, and that has room.
 
 import { needsKeptTurns, refillOf } from '../../rules/keys/parking.ts'
+import { spareRowsOf } from '../../store/capacity.ts'
 import type { OpenTransaction } from '../../store/transaction.ts'
 import { type Cursor, runIdAt } from '../cursor.ts'
 import type { EventJob } from '../event-job.ts'
@@ -19,6 +20,8 @@ export type Pass = {
   readonly from: number
   readonly end: number
   readonly found: readonly Found[]
+  /** The keys of later spans were not looked for. */
+  readonly serialMax: number
   /** For how many jobs the node has room. It is negative beyond its limit. */
   readonly capacity: number
   readonly servedAt: number
@@ -41,7 +44,9 @@ export async function refill(
   const changes = new SpanChanges(parked, transaction)
   const served = new Map<number, Served>()
   const isCovered = ({ spans, next }: ParkedKey, end: number): boolean =>
-    next >= from && next < end && hasOrigin(spans[0]!, target)
+    next >= from && next < end && spans[0]!.serial <= pass.serialMax && hasOrigin(spans[0]!, target)
+  // The sends that wait for parked events may have filled the node.
+  const withSpare = Math.max(capacity, spareRowsOf(store, store.keys.required.sums.openTakenIn))
   transaction.reserve(JSON.stringify(cursor).length)
 
   function servedAt(keyHash: number, offset: number): Served | undefined {
@@ -64,15 +69,14 @@ export async function refill(
       // It may be a parked one. As a dead job it is not lost, and says what is wrong.
       const isKnown = store.rowOf('status', runIdAt(cursor, target, event.offset)) !== undefined
       if (isKnown || isPurged(cursor, target, event, job)) return true
-      return transaction.newRows < capacity + store.spareRows && add(one)
+      return transaction.newRows < withSpare && add(one)
     }
     const own = servedAt(keyHash, event.offset)
     if (own === undefined || own.stoppedAt !== undefined) return true
     if (!isPurged(cursor, target, event, job)) {
       const lane = parked.laneOf(keyHash)
-      // The sends that wait for a key may have filled the node.
-      const spare = own.added === 0 && (lane.takenIn === 0 || lane.isBehindParked) ? store.spareRows : 0
-      if (own.added >= own.room || transaction.newRows >= capacity + spare) {
+      const isNeeded = own.added === 0 && (lane.takenIn === 0 || lane.isBehindParked)
+      if (own.added >= own.room || transaction.newRows >= (isNeeded ? withSpare : capacity)) {
         own.stoppedAt = event.offset
         return keyHash !== target.keyHash
       }

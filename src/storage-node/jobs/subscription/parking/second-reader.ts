@@ -113,6 +113,7 @@ export class SecondReader {
     const source = await this.#sourceAt(topic, target, from)
     if (typeof source === 'boolean') return source
     const events = await source.peek(topics, { events: ROUND.events, bytes: ROUND.bytes })
+    const { lastTurn: serialMax } = await store.counters()
     const all = await this.#foundAmong(topic, target, events)
     // Behind the target's range, an event whose key cannot be told may be one that the cursor has made a job.
     const doubtful = all.find(({ event, keyHash }) => keyHash === null && event.offset > target.last)
@@ -122,7 +123,7 @@ export class SecondReader {
 
     const isCurrent = (): boolean =>
       parked.cuts === cuts && cursor.latest.parkedBefore === undefined && cursor.latest.topicId === topic.id
-    const pass = { target, from, end, found, servedAt }
+    const pass = { target, from, end, found, serialMax, servedAt }
     const reached = await store.writeMany(transaction =>
       isCurrent() ? refill(transaction, cursor, parked, { ...pass, capacity: store.capacity() }) : from,
     )

@@ -8,7 +8,7 @@ import type { Lane } from '../cursor.ts'
 export type Origin = Lane & { readonly where: string; readonly keyBy: string }
 
 export type Span = Origin & {
-  /** Names its row, and orders the spans of its key. */
+  /** Names its row. A later span has a higher one. */
   readonly serial: number
   readonly keyHash: number
   /** No event of the key is left before `next`. `last`: the offset of its last one. */
@@ -36,6 +36,8 @@ export type Surroundings = {
   readonly sendAfter: (turn: number) => number
   /** The spans up to this serial take no further events. */
   readonly closedUpTo: number
+  /** True: the events of a key have an order across partitions. */
+  readonly isMerged: boolean
   /** How many sequence numbers a new span keeps. */
   readonly turns: number
   /** Returns the first of so many new sequence numbers. */
@@ -51,14 +53,19 @@ export function hasOrigin(a: Origin, b: Origin): boolean {
   return a.partition === b.partition && a.replay === b.replay && a.where === b.where && a.keyBy === b.keyBy
 }
 
-/** Returns the span that stands for a further event of a key: one of its spans, or a new last one. */
+/** Compares two spans of a key by the order in which they are served. */
+export function inTheirOrder(a: Span, b: Span): number {
+  return a.turn - b.turn || a.serial - b.serial
+}
+
+/** Returns the span that stands for a further event of a key: one of its spans, or a new one. */
 export function spanWith(spans: readonly Span[], arrival: Arrival, around: Surroundings): Span {
   const { origin, keyHash, offset, turn = Number.POSITIVE_INFINITY } = arrival
   const last = spans.at(-1)
   const own = spans.findLast(span => hasOrigin(span, origin))
   assert(own === undefined || own.last < offset, 'the cursor reads a partition in its order')
   // A first span that grew for ever would starve the others.
-  const mayGrow = own === last || (spans.length >= SPANS_IN_ORDER && own !== spans[0])
+  const mayGrow = own === last || (!around.isMerged && spans.length >= SPANS_IN_ORDER && own !== spans[0])
   if (own !== undefined && mayGrow && own.serial > around.closedUpTo && around.sendAfter(own.turn) >= turn)
     return {
       ...own,
@@ -72,7 +79,11 @@ export function spanWith(spans: readonly Span[], arrival: Arrival, around: Surro
     const first = around.reserve(around.turns)
     return { ...events, serial: first, turn: first, turns: around.turns }
   }
-  const kept = last !== undefined && last.turn > turn ? last : { turn, turns: 1 }
+  // It goes before the next send, and behind the spans that do so too.
+  const kept = spans.findLast(span => span.turn > turn && span.turn < around.sendAfter(turn)) ?? {
+    turn,
+    turns: 1,
+  }
   return { ...events, serial: around.reserve(1), turn: kept.turn, turns: kept.turns }
 }
 

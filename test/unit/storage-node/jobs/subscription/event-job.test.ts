@@ -6,7 +6,7 @@ import type { DecodedValue } from '../../../../../src/storage-node/jobs/subscrip
 
 function made(value: string | null, rules: object = {}, decoded: DecodedValue = null) {
   const event = { key: Buffer.from('own'), value: value === null ? null : Buffer.from(value), headers: [] }
-  const selection = selectionOf({ from: '', where: '', keyBy: '', ...rules })
+  const selection = selectionOf({ where: '', keyBy: '', ...rules })
   const job = jobOf({ ...event, partition: 0, offset: 0, timestamp: 0 }, decoded, selection)
   return job && { ...job, key: job.key?.toString() ?? null, value: job.value?.toString() ?? null }
 }

@@ -14,6 +14,7 @@ import {
 import { StatusTable } from '../../../../../src/storage-node/jobs/rules/table/status-table.ts'
 import { MARKS, turnOf } from '../../../../../src/storage-node/jobs/rules/table/turn.ts'
 import {
+  inTheirOrder,
   nextToServe,
   type Span,
   spanBefore,
@@ -86,10 +87,7 @@ class Model {
   store(before: Span | undefined, after: Span | null): void {
     const { serial, keyHash } = (after ?? before)!
     const others = this.spans.get(keyHash)!.filter(span => span.serial !== serial)
-    this.spans.set(
-      keyHash,
-      [...others, ...(after ? [after] : [])].sort((a, b) => a.serial - b.serial),
-    )
+    this.spans.set(keyHash, [...others, ...(after ? [after] : [])].sort(inTheirOrder))
     if (after === null) this.table.delete([serial, 1])
     else
       this.table.set([serial, 1], 0, {
@@ -125,7 +123,7 @@ class Model {
       job => job.keyHash === keyHash && !job.isEvent && !this.running.has(job),
     )
     const sendAfter = (own: number) => Math.min(...sends.map(job => job.turn).filter(other => other > own))
-    const around = { sendAfter, closedUpTo: 0, turns: LIMITS.turns, reserve: this.reserve }
+    const around = { sendAfter, closedUpTo: 0, isMerged: false, turns: LIMITS.turns, reserve: this.reserve }
     if (spans.length === 0 && !wouldPass && !isOverQuota(this.parking, lane, 0)) this.add(event, true, turn)
     else this.store(undefined, spanWith(spans, { origin: ORIGIN, keyHash, offset, turn }, around))
     this.cursor += 1
@@ -211,11 +209,12 @@ test('reading pauses by the keys that could begin in a fair queue, and else by t
   assert.deepEqual([readingRoomOf({ ...PLAIN, isFair: true }, open), readingRoomOf(PLAIN, open)], [9_990, 0])
 })
 
-function spansOf(partitions: number[]): Span[] {
+function spansOf(partitions: number[], isMerged = false): Span[] {
   let lastTurn = 0
   const around = {
     sendAfter: () => Number.POSITIVE_INFINITY,
     closedUpTo: 0,
+    isMerged,
     turns: 1,
     reserve: () => ++lastTurn,
   }
@@ -238,6 +237,37 @@ test('a key keeps its order when it moves between partitions, and has few spans 
     ],
   )
   assert.equal(spansOf(Array.from({ length: 1_000 }, (_, i) => i % 3)).length, 8)
+})
+
+test('while producers hear of a growth, each move of a key between partitions keeps its place', () => {
+  const partitions = Array.from({ length: 20 }, (_, i) => i % 2)
+  assert.deepEqual(
+    spansOf(partitions, true).map(({ partition }) => partition),
+    partitions,
+  )
+})
+
+test('an event goes before the send that came after it, although a replay has parked one behind that send', () => {
+  const around = {
+    sendAfter: (turn: number) => (turn < 10 ? 10 : Number.POSITIVE_INFINITY),
+    closedUpTo: 0,
+    isMerged: false,
+    turns: 2,
+  }
+  const replayed = spanWith(
+    [],
+    { origin: { ...ORIGIN, replay: 1 }, keyHash: 1, offset: 0, turn: undefined },
+    { ...around, reserve: () => 11 },
+  )
+  const own = spanWith(
+    [replayed],
+    { origin: ORIGIN, keyHash: 1, offset: 5, turn: 8 },
+    { ...around, reserve: () => 13 },
+  )
+  assert.deepEqual(
+    [replayed, own].sort(inTheirOrder).map(({ turn }) => turn),
+    [8, 11],
+  )
 })
 
 test('a cut shortens a span, or ends it', () => {
