@@ -219,3 +219,27 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
   assert.deepEqual([await queue.count(), await queue.isPaused()], [0, false])
   await app.close()
 })
+
+test('a disk without room for the ends of jobs hands out none, says so, and lets a purge through', async t => {
+  await using cluster = await InnerCluster.start()
+  await using dmq = connectTo(cluster)
+  const queue = await dmq.createQueue('imports')
+  await queue.sendMany([{ value: 1 }, { value: 2, key: 'big' }])
+  const { broker } = cluster.nodes.running[0]!
+  t.mock.getter(broker, 'writeFault', () => 'the disk is nearly full')
+  const reserve = t.mock.method(broker, 'hasReserveFor', () => false)
+  const { body } = await ask('POST', `${cluster.storage[0]!.url}/api/v1/storage/queues/imports/receive`, {
+    waitMs: 0,
+  })
+  assert.deepEqual(body.records, [])
+  const findings = (await cluster.read('/explain/group/imports')).body
+  assert.match(
+    JSON.stringify(findings),
+    /QUEUE_LACKS_DISK.*nearly full.*dmq queue purge imports --state completed/,
+  )
+  await queue.purge({ key: 'big' })
+  const ran = Promise.withResolvers()
+  queue.work(({ value }) => ran.resolve(value), QUIETLY)
+  reserve.mock.restore()
+  assert.equal(await ran.promise, 1)
+})

@@ -50,6 +50,7 @@ export function explainQueue(
     ...partlyPromoted(queue, known.image),
     ...limited(queue),
     ...limits(queue),
+    ...lacksDisk(queue),
     ...stoppedSubscription(queue),
     ...deletedTopic(known),
     ...migrating(known),
@@ -242,6 +243,14 @@ function limits(queue: QueueView): Finding[] {
   const what = `${shownName(queue)} hands out no more jobs: ${queue.running} are running, which is the limit`
   const remedy = advice`raise it: ${command('queue create', queue, [], { '-c': 'share.partition.max.record.locks=10000' })}`
   return [finding('LIMIT_REACHED', what, { remedy })]
+}
+
+function lacksDisk(queue: QueueRow): Finding[] {
+  const { diskFault } = queue.ofStatuses?.direct ?? {}
+  if (diskFault === undefined) return []
+  const what = `the queue ${shownName(queue)} hands out no jobs, since their ends would fill the disk: ${diskFault}`
+  const remedy = advice`make room there. ${command('queue purge', queue, [], { '--state': 'completed' })} drops its completed jobs with their results, and ${command('queue purge', queue)} its unfinished ones`
+  return [finding('QUEUE_LACKS_DISK', what, { remedy })]
 }
 
 export function stoppedSubscription(queue: QueueRow): Finding[] {

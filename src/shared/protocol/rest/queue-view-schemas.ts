@@ -92,6 +92,11 @@ export const DispatchCounts = Type.Object(
     oldestRunningMs: count('how long the oldest of those has been running'),
     dying: count('that have failed, and whose dead letters are not written yet'),
     letterFault: QueuePartition.properties.letterFault,
+    diskFault: Type.Optional(
+      Type.String({
+        description: 'why it hands out no jobs: the disk of its leader lacks room for their ends',
+      }),
+    ),
     isolated: count('that may be poison jobs, and are kept apart'),
     limitedBy: limitsAndTotals.limitedBy,
     heldUntil: limitsAndTotals.heldUntil,

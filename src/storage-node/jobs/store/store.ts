@@ -173,6 +173,12 @@ export class Store {
     return this.schedule.isLoaded && this.schedule.isOurs && this.schedule.held.isCommitting
   }
 
+  /** Why no job may begin: its end would take the room that a purge and a compaction need. Null: there is room. */
+  get diskFault(): string | null {
+    const { writeFault } = this.broker
+    return writeFault === null || this.broker.hasReserveFor(0) ? null : writeFault
+  }
+
   /** Returns a routine that runs only while this node leads the schedule. A deposed leader would go on sending what its successor has changed. */
   routine(clock: Clock, work: RoutineWork): Routine {
     this.#routines.push(new Routine(clock, () => (this.schedule.isOurs ? work() : Promise.resolve())))

@@ -76,7 +76,7 @@ export async function viewOfQueue(queue: QueueJobs): Promise<QueueView> {
     }),
     ...(rules.usualDead > 0 && { usualDead: rules.usualDead }),
     startable:
-      figures.heldUntil === null
+      figures.heldUntil === null && ofStatuses?.direct?.diskFault === undefined
         ? startableOf(rules, phases.available + readable, phases.running, summary?.windowMax)
         : 0,
     settings: settingsOf(rules, topicName === scheduleNameOf(name), ofStatuses?.deadMs),

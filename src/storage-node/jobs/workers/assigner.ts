@@ -9,6 +9,7 @@ import type { Take, Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { JobTimes } from '../../attempts/job-times.ts'
 import { type HeldSuspects, roomFor, together } from '../../attempts/suspects.ts'
 import { hashOf } from '../log/job-keys.ts'
+import { LOOK_MS } from '../log/routine.ts'
 import type { KeyLanes } from '../rules/keys/key-lanes.ts'
 import type { DispatchState } from '../rules/limits.ts'
 import { type Allowance, afterBegin, allowanceAt, cutToRate, dealt } from '../rules/limits.ts'
@@ -104,6 +105,7 @@ export class Assigner {
   /** `more`: how many more jobs run than the table says. */
   allowance(state: DispatchState, more = 0): Allowance {
     const { store, locks } = this.#parts
+    if (store.diskFault !== null) return { jobs: 0, opensAt: store.schedule.now + LOOK_MS }
     const running = store.table.count('active') + more + locks.droppedCount
     return allowanceAt(store.rules, state, running, store.schedule.now)
   }

@@ -30,7 +30,7 @@ export async function dispatchFactsOf(
   store: Store,
   { locks, letters, idleWorkers }: Dispatch,
 ): Promise<DispatchFacts> {
-  const { rules, table, schedule } = store
+  const { rules, table, schedule, diskFault } = store
   const state = (await store.counters()).direct ?? NO_DISPATCH_STATE
   await locks.loaded()
   const { now } = schedule
@@ -48,6 +48,7 @@ export async function dispatchFactsOf(
       oldestRunningMs: now - locks.all.reduce((first, { startedAt }) => Math.min(first, startedAt), now),
       dying: letters.count,
       letterFault: letters.error,
+      ...(diskFault !== null && { diskFault }),
       isolated: locks.isolatedCount,
       limitedBy: limitOf(rules, state, load, now),
       heldUntil: state.heldUntil > now ? state.heldUntil : null,
