@@ -141,12 +141,19 @@ export const WEEKLY: readonly Part[] = [
   {
     name: 'soaks',
     about:
-      'records, tiers and transactions under loss of power, a year of use, a very large cluster, a very large flow, and a very large import',
+      'records, tiers and transactions under loss of power, a year of use, a very large cluster, a very large flow and import, and a disk that queues fill',
     install: '.ci/clients python seaweedfs',
     // Each takes both cores.
-    steps: ['records', 'tiers', 'transactions', 'year', 'stalls', 'large-flow', 'large-import'].map(name =>
-      npm('test', `test/soak/long/${name}.ts`),
-    ),
+    steps: [
+      'records',
+      'tiers',
+      'transactions',
+      'year',
+      'stalls',
+      'large-flow',
+      'large-import',
+      'full-disk',
+    ].map(name => npm('test', `test/soak/long/${name}.ts`)),
   },
   {
     name: 'large-queues',

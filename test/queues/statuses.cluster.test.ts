@@ -220,6 +220,22 @@ test('a disk that is nearly full takes no new job, but lets a scheduler go on, a
   await app.close()
 })
 
+test('a large purge frees its disk on each replica', async () => {
+  await using cluster = await InnerCluster.start(2)
+  await using dmq = connectTo(cluster)
+  const queue = await dmq.createQueue('imports', { replicationFactor: 2 })
+  await queue.sendMany(Array.from({ length: 60 }, () => ({ value: 'x'.repeat(100_000) })))
+  const brokers = cluster.nodes.running.map(({ broker }) => broker)
+  const bytes = () =>
+    brokers.map(broker => broker.held(broker.clusterView.image.topic('imports.scheduled')!.id, 0)!.bytes)
+  assert.ok(bytes().every(own => own > 6_000_000))
+  await queue.purge()
+  await until('the jobs have left the disks', async () => {
+    for (const { compactor } of brokers) await compactor.runDueWork()
+    return bytes().every(own => own < 100_000)
+  })
+})
+
 test('a disk without room for the ends of jobs hands out none, says so, and lets a purge through', async t => {
   await using cluster = await InnerCluster.start()
   await using dmq = connectTo(cluster)

@@ -1,6 +1,10 @@
+import { firstOf } from '../../shared/base/heap.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import { isFull } from '../../shared/io/descriptors.ts'
 import type { WriteFault } from '../../shared/metadata/broker.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import { queueTopicOf } from '../../shared/metadata/schedule-topic.ts'
+import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import type { StorageHealth } from '../../shared/protocol/rest/storage-health.ts'
 import { NAMED_IN_HEALTH } from '../../shared/protocol/rest/storage-health.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
@@ -9,6 +13,7 @@ import type { TierFault } from '../../storage-node/broker/tiers/duties.ts'
 import { UNLISTED } from '../../storage-node/broker/tiers/remote-log.ts'
 import type { TieredPartition } from '../../storage-node/broker/tiers/tiered-partition.ts'
 import type { LostTransaction } from '../../storage-node/coordinators/transactions/lost-transactions.ts'
+import { logOfQueue } from '../../storage-node/jobs/log/log-of-queue.ts'
 import type { Records } from '../../storage-node/records/records.ts'
 import { DiskForecast } from './disk-forecast.ts'
 import type { RecordsSpace } from './records-space.ts'
@@ -81,6 +86,7 @@ export class RecordsHealth {
     const ofBucket = inBucket.size > 0 && { inBucket: partitions.filter(name => inBucket.has(name)) }
     return {
       ...(filling === null ? {} : { filling: { ...filling, topics: [...filling.topics] } }),
+      ...(space.isLow && { largest: this.#largest(bytes) }),
       ...(damaged.length === 0 ? {} : { damaged: { count: damaged.length, partitions, ...ofBucket } }),
       ...(delayed.length === 0 ? {} : { delayed }),
       ...this.#tierHealth(),
@@ -88,6 +94,14 @@ export class RecordsHealth {
       ...this.#keptLogs(),
       ...this.#lostTransactions(),
     }
+  }
+
+  #largest(bytes: ReadonlyMap<string, number>): NonNullable<StorageHealth['largest']> {
+    const { image } = this.#parts.broker.clusterView
+    return firstOf(bytes, NAMED_IN_HEALTH, (a, b) => a[1] > b[1]).first.map(([topic, own]) => {
+      const queue = queueWith(image, topic)
+      return { topic, bytes: own, ...(queue !== null && { queue }) }
+    })
   }
 
   #leftObjects(): Pick<StorageHealth, 'undeleted' | 'newer'> {
@@ -172,4 +186,12 @@ export class RecordsHealth {
   #nameOf(topicId: string, partition: number): string {
     return `${this.#parts.broker.clusterView.image.topicById(topicId)?.name ?? topicId}-${partition}`
   }
+}
+
+/** Returns the queue whose log a topic is, or whose dead letters it has under their usual name. */
+function queueWith(image: Image, topic: string): string | null {
+  const ofLog = queueTopicOf(image.topic(topic)!)
+  const queue = ofLog ?? topic.slice(topic.indexOf('.') + 1)
+  if (logOfQueue(image, queue) === null) return null
+  return ofLog !== null || shareRulesOf(image.cluster, queue).letterTopic === topic ? queue : null
 }

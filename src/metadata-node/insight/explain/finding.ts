@@ -85,6 +85,7 @@ export type FindingCode =
   | 'DISK_MISSING'
   | 'CANNOT_WRITE'
   | 'DISK_FILLS'
+  | 'TAKES_ROOM'
   | 'QUEUE_LACKS_DISK'
   | 'RECORDS_DAMAGED'
   | 'RECORDS_MISSING'

@@ -1,4 +1,5 @@
 import { counted } from '../../../shared/base/counted.ts'
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
@@ -22,7 +23,25 @@ export function whyCannotWrite(
   if (fault === undefined) return null
   const what = `broker ${brokerId} takes no records${fault.copies ? ' of clients' : ', and copies none'}: ${fault.reason}`
   const remedy = advice`${MAKE_ROOM}. The broker then takes part again by itself`
-  return finding('CANNOT_WRITE', what, { remedy, ...(noted === undefined ? {} : { since: noted.since }) })
+  const because = health?.largest?.map(takesRoom)
+  return finding('CANNOT_WRITE', what, {
+    remedy,
+    ...(because && { because }),
+    ...(noted && { since: noted.since }),
+  })
+}
+
+function takesRoom({ topic, bytes, queue }: NonNullable<StorageHealth['largest']>[number]): Finding {
+  const takes = `${sizeText(bytes)} there`
+  if (queue === undefined) return finding('TAKES_ROOM', `the topic ${topic} takes ${takes}`)
+  if (topic !== scheduleNameOf(queue))
+    return finding('TAKES_ROOM', `the dead letters of the queue ${queue} take ${takes}`, {
+      remedy: advice`they are copies of its dead jobs, for other readers. ${dmq('topic delete-records', [topic], { '--before': 'latest' })} drops them`,
+    })
+  const purge = (state: string): Advice => dmq('queue purge', [queue], { '--state': state })
+  return finding('TAKES_ROOM', `the queue ${queue} takes ${takes}`, {
+    remedy: advice`${purge('completed')} drops its completed jobs, ${purge('dead')} its dead ones, and ${dmq('queue purge', [queue])} all that have not run`,
+  })
 }
 
 /** Explains what a storage node has reported of its records. */

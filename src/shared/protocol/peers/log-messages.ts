@@ -1,11 +1,22 @@
 // About the logs of partitions.
 
+import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
 import type { Caller } from '../../security/caller.ts'
 import { fetch } from '../kafka/apis/fetch.ts'
 import { bool, i32, i64, list, struct, text, uuid } from '../kafka/fields.ts'
 import { LENGTH_BYTES } from '../kafka/headers.ts'
 import { MalformedMessage } from '../kafka/wire-reader.ts'
 import { binaryMessage, fromJson, kafkaMessage, type PeerMessage } from './message.ts'
+
+/** Tells a replica of a queue's log that a purge has left much to free before an offset. */
+export const compactSoon = binaryMessage({
+  name: 'compact-soon',
+  version: 0,
+  since: QUEUES_SUBSCRIBE,
+  isIdempotent: true,
+  request: { topicId: uuid, end: i64 },
+  response: {},
+})
 
 /** Asks a replica how far it is compacted. */
 export const compactedEnd = binaryMessage({

@@ -32,6 +32,10 @@ const StorageHealth = Type.Object({
       topics: Type.Array(Type.Object({ topic: Short, bytesPerSecond: Type.Number() }), Some),
     }),
   ),
+  /** While the disk is nearly full: the topics that take most of it. `queue`: it has the jobs or the dead letters of that one. */
+  largest: Type.Optional(
+    Type.Array(Type.Object({ topic: Short, bytes: Type.Number(), queue: Type.Optional(Short) }), Some),
+  ),
   /** Set from 30 days before a certificate of the node expires: that time. */
   certificateExpiresAt: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 48 })),
   strangers: Type.Optional(StrangerList),

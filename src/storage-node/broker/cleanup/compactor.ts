@@ -56,6 +56,8 @@ export class Compactor {
   #workingSince = 0
   readonly #delays = new WeakMap<HeldPartition, CompactionDelay>()
   readonly #failedAt = new WeakMap<HeldPartition, number>()
+  /** The offsets up to which {@link hurry} was asked for. */
+  readonly #hurried = new WeakMap<HeldPartition, number>()
   #running: { readonly held: HeldPartition; readonly since: number } | null = null
   /** Compactions that have failed. */
   failures = 0
@@ -68,6 +70,11 @@ export class Compactor {
   stop(): void {
     this.#isStopped = true
     this.#timer.cancel()
+  }
+
+  /** Makes a compaction up to an offset due, however few bytes are new. */
+  hurry(held: HeldPartition, end: number): void {
+    this.#hurried.set(held, end)
   }
 
   /** Returns the bytes of a replica that wait for a compaction, due or not. */
@@ -131,7 +138,7 @@ export class Compactor {
     if (!log.transactions.isChecked) return this.#delay(held, 'failed', 'its transactions could not be read')
     // No later record may come that would begin the next segment.
     const { openSince } = log.compaction
-    if (openSince !== null && (this.#now - openSince > log.limits.segmentMs || this.#isUrgent(config)))
+    if (openSince !== null && (this.#now - openSince > log.limits.segmentMs || this.#isUrgent(held, config)))
       await records.rewrites.roll(log)
 
     let compactedElsewhere = 0
@@ -152,10 +159,11 @@ export class Compactor {
 
   /**
    * A schedule has the data of its jobs, and the few bytes of their tombstones fill no segment and reach no dirty ratio. While the disk
-   * takes no new jobs, nothing else would ever free the room of the finished ones.
+   * takes no new jobs, nothing else would ever free the room of the finished ones. Nor would it after a purge.
    */
-  #isUrgent(config: Topic['config']): boolean {
-    return scheduleTargetOf({ config }) !== null && !this.#parts.hasSpace()
+  #isUrgent(held: HeldPartition, config: Topic['config']): boolean {
+    const isHurried = held.log.compaction.end < (this.#hurried.get(held) ?? 0)
+    return isHurried || (scheduleTargetOf({ config }) !== null && !this.#parts.hasSpace())
   }
 
   /** False: it has failed. */
@@ -231,7 +239,8 @@ export class Compactor {
     return this.#parts.clock.epoch() - this.#parts.clusterView.clockAheadMs
   }
 
-  #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
+  #rulesFor(held: HeldPartition, config: Topic['config']): CompactionRules {
+    const { lastStableOffset, log } = held
     const { limits, rewriter, room } = this.#parts
     const now = this.#now
     const lagMs = configNumber(config, 'min.compaction.lag.ms')
@@ -242,7 +251,7 @@ export class Compactor {
       olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
       overdueBefore: now - compactionLagMsOf(config),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
-      dirtyRatio: this.#isUrgent(config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
+      dirtyRatio: this.#isUrgent(held, config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
       room,
       pieceBytes: limits.compactionBytes,
       keyBytes: limits.keyBytes,
