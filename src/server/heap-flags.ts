@@ -1,6 +1,8 @@
 import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
 
+const MIB = 1024 * 1024
+
 /**
  * Flags that keep the heap of nodes and of `dmq copy` small. They are read when Node starts, so the starter of a node must pass them: `bin/dmq.mjs` begins anew with
  * them, and `dmq up` has them from the start.
@@ -45,7 +47,15 @@ export function startObjectsYoung(): void {
 /**
  * Returns the environment for a node process. Node's pool has four threads by default: the syncs of segments would
  * take them all, and the journal would wait behind those.
+ *
+ * glibc gives each of those threads an arena, and keeps freed blocks of up to 32 MiB once it has seen such. Both count against `--memory`.
  */
 export function withThreads(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { UV_THREADPOOL_SIZE: '12', ...env }
+  return {
+    UV_THREADPOOL_SIZE: '12',
+    MALLOC_ARENA_MAX: '2',
+    MALLOC_MMAP_THRESHOLD_: `${2 * MIB}`,
+    MALLOC_TRIM_THRESHOLD_: `${4 * MIB}`,
+    ...env,
+  }
 }

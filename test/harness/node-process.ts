@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { HEAP_FLAGS } from '../../src/server/heap-flags.ts'
+import { HEAP_FLAGS, withThreads } from '../../src/server/heap-flags.ts'
 import { ask } from './http.ts'
 import { CLUSTER_KEY, main } from './program.ts'
 import { ServerProcess } from './server-process.ts'
@@ -52,7 +52,7 @@ export class NodeProcess extends ServerProcess {
     this.spawn([...this.runtime, ...flags, release, this.kind, ...identity, ...this.#args, ...this.ownArgs], {
       // A node with a channel to this process, which is told so by DMQ_SUPERVISED, also ends when this process is killed.
       env: {
-        ...process.env,
+        ...withThreads(process.env),
         CLUSTER_KEY,
         LOG_FORMAT: 'json',
         DMQ_SUPERVISED: '1',

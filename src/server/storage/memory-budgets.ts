@@ -9,6 +9,9 @@ const BASE_BYTES = 128 * MIB
 /** What a node takes with the thread for schemas and their requests, beside the heap of that thread. */
 const WITH_SCHEMA_THREAD_BYTES = 224 * MIB
 
+/** What a busy node takes with the thread of a compaction, beside the keys of that. */
+const WITH_COMPACTION_BYTES = 240 * MIB
+
 /** Everything that grows with the load of a storage node has a limit here. */
 export type MemoryBudgets = {
   readonly records: Pick<
@@ -46,7 +49,8 @@ export function defaultMemoryBytes(limit = process.constrainedMemory(), machine 
 
 /** Shares out the memory. Each figure is what it comes to with the default, and the most that is of any use. */
 export function budgetsOf(memoryBytes: number): MemoryBudgets {
-  const scale = (memoryBytes - BASE_BYTES) / (MEMORY_BYTES_DEFAULT - BASE_BYTES)
+  const scaleAbove = (base: number): number => (memoryBytes - base) / (MEMORY_BYTES_DEFAULT - base)
+  const scale = scaleAbove(BASE_BYTES)
   const share = (usual: number, most: number): number => Math.min(most, Math.round(usual * scale))
   return {
     records: {
@@ -55,7 +59,7 @@ export function budgetsOf(memoryBytes: number): MemoryBudgets {
       indexBytesMax: share(12 * MIB, 1024 * MIB),
       producersMax: share(500_000, 10_000_000),
     },
-    keyBytes: share(112 * MIB, 2048 * MIB),
+    keyBytes: Math.min(2048 * MIB, Math.round(112 * MIB * scaleAbove(WITH_COMPACTION_BYTES))),
     requestBytes: share(96 * MIB, 2048 * MIB),
     idleBytes: share(32 * MIB, 256 * MIB),
     fetchedPartitions: share(50_000, 1_000_000),
