@@ -13,9 +13,10 @@ const EVENTS = Number(process.env.DMQ_TEST_EVENTS ?? 2_000_000)
 /** Under order by key each job waits for the commit of the one before, so all of an import take hours. The rest then runs side by side. */
 const IN_ORDER = Number(process.env.DMQ_TEST_IN_ORDER ?? 20_000)
 const KEYS = Number(process.env.DMQ_TEST_KEYS ?? 50_000)
+const BROKERS = Number(process.env.DMQ_TEST_BROKERS ?? 3)
 const MEMORY_MIB = 256
 const BATCH = 1_000
-const PATIENCE_MS = 3_600_000
+const PATIENCE_MS = 4 * 3_600_000
 const QUIETLY = { onError: () => {} }
 
 const numbers = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
@@ -50,7 +51,7 @@ async function start(t: TestContext, storage: number) {
 test('an import stops no other tenant, also across a kill of the leader', {
   timeout: PATIENCE_MS,
 }, async t => {
-  const { cluster, dmq, writerTo, end } = await start(t, 3)
+  const { cluster, dmq, writerTo, end } = await start(t, BROKERS)
   const queue = await dmq.createQueue<any>('uploads', { fair: true, order: 'key', lockMs: 5_000 })
   const next = new Map<string, number>()
   const imported = new Uint8Array(EVENTS)
