@@ -8,6 +8,7 @@ import { closeToOthers } from '../shared/io/node-disk.ts'
 import { readServices, type Service, type Services } from '../shared/io/services.ts'
 import { withHome } from '../shared/io/text-file.ts'
 import type { World } from '../shared/io/world.ts'
+import { dropBallastIfFull, keepBallast } from './ballast.ts'
 import { type Identity, openIdentity } from './identity.ts'
 import { createLogger, type Log } from './log/logger.ts'
 import { requireClusterKey } from './options/cluster-key.ts'
@@ -42,9 +43,11 @@ export function setUpNode(
   const log = createLogger({ node: name, level: options.logLevel!, format: options.logFormat! })
 
   const folder = withHome(options.dataDir ?? join('.dmq', name))
+  dropBallastIfFull(disk, folder)
   const lock = LockFile.acquire(disk, folder)
   const identity = openIdentity(disk, random, folder, kind, self.id)
   closeToOthers(folder)
+  if (kind === 'storage') keepBallast(disk, folder)
   return { services, self, key, log, folder, lock, identity, diskSpace: () => diskSpace(folder) }
 }
 

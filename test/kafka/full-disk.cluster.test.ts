@@ -102,6 +102,13 @@ test(
     close()
     fill()
     assert.equal(await node.end('SIGTERM'), 0)
+
+    // It starts without a free byte, and a deletion makes room.
+    assert.throws(() => writeFileSync(`${other}-too`, Buffer.alloc(300 * MIB)), { code: 'ENOSPC' })
+    node.start()
+    await cluster.write('DELETE', '/topics/orders')
+    await until('the records are gone', async () => node.logged('records.deleted').length > 0)
+    await node.end('SIGKILL')
   },
 )
 

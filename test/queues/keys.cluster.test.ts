@@ -2,16 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { NEXT_RUN } from '../../src/shared/protocol/rest/status-limits.ts'
 import { Inbox } from '../../src/storage-node/jobs/flows/inbox.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
 import { rewriteOldRows } from '../../src/storage-node/jobs/migration/old-rows.ts'
+import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { queueWithLeaderIn } from './leader-scene.ts'
-import { HOUR_MS } from './queue-scene.ts'
+import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 const keysOf = (jobs: readonly ReceivedJob[]) => jobs.map(({ key }) => key ?? '-').join('')
 
@@ -340,4 +342,26 @@ describe('the keys of a queue', () => {
       .join(' ')
     assert.match(ids, /^(a0,a2,c4 b1,b3|b1,b3,c4 a0,a2)$/)
   })
+})
+
+test('an import is read twice from its topic, however large its batches are and whoever writes between them', async t => {
+  await using cluster = await InnerCluster.start()
+  await using dmq = connect({ urls: cluster.storage[0]!.url })
+  const queue = await dmq.createQueue<number>('import', { fair: true })
+  const { broker } = cluster.nodes.running[0]!
+  const held = broker.held(broker.clusterView.image.topic('import')!.id, 0)!
+  const reads = t.mock.method(held, 'readNow')
+  const scene = new QueueScene(cluster)
+  for (let batch = 0; batch < 4; batch++) {
+    await scene.send('import', Array(3_000).fill({ key: 'acme', value: '1'.repeat(15) }))
+    await scene.send('import', [{ key: `${batch}`, value: '1' }])
+  }
+  let count = 0
+  await new Promise(resolve =>
+    queue.work(() => void (++count === 12_004 && resolve(null)), { concurrency: 100 }),
+  )
+  const results = await Promise.all(reads.mock.calls.map(({ result }) => result))
+  const bytes = results.flatMap((one: any) => one.batches).reduce((sum, { length }) => sum + length, 0)
+  t.diagnostic(`${bytes / held.bytes} times`)
+  assert.ok(bytes > held.bytes && bytes <= 2.2 * held.bytes, `${bytes} of ${held.bytes} bytes`)
 })

@@ -22,7 +22,7 @@ const OWN_ENTRIES = [
 ].map(name => `/${name}`)
 /** Entries that a node makes in its data directory. The lock files go last, with the folder. */
 const OF_NODES =
-  /^(raft|snapshots|records|metadata-copy|identity\.json|clean-stop\.json|security-mode\.json)(\.tmp)?$/
+  /^(raft|snapshots|records|metadata-copy|ballast|identity\.json|clean-stop\.json|security-mode\.json)(\.tmp)?$/
 
 /**
  * Makes the files that nodes are started with. The key of an earlier run is kept. With `fresh`, that run's data is
