@@ -225,12 +225,13 @@ export class Facts {
     )
   }
 
-  /** An event is no job until its queue has read it, which waits only while many jobs do. */
+  /** An event is no job until its queue has read it, which waits only while many jobs do, or with small steps another of its key. */
   mayBeUnread(job: Job, { at, views, isEnd }: Standstill): boolean {
     const { unread, jobs } = views[job.queue]!
     const isEvent = job.way === 'record' || job.way === 'replay'
     const isFull = this.world.room !== null || jobs.length >= READY_MAX
-    return isEvent && unread > 0 && isFull && !isEnd && this.seenAt(job.name) > at
+    const mayBeParked = this.world.has.smallSteps && jobs.some(one => one.key === (job.key ?? null))
+    return isEvent && unread > 0 && (isFull || mayBeParked) && !isEnd && this.seenAt(job.name) > at
   }
 
   /** The retry of an ancestor adds a child again that is gone. */
