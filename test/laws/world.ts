@@ -115,6 +115,8 @@ export function drawWorld(chance: Chance): World {
   has.restores &&= room === null && !has.teams && !has.permissions
   // With them the few jobs of a seed pass each cap, page and wait inside a node.
   has.smallSteps = chance.happens(0.5) && room === null
+  // Then its keys are parked all the time.
+  has.records ||= has.smallSteps && (settings.fair === true || settings.order === 'key')
   return { owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 

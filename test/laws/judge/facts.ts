@@ -225,6 +225,12 @@ export class Facts {
     )
   }
 
+  /** With small steps a key's third event is parked, and is no job until those before it have begun. */
+  mayBeParked(job: Job, at: number): boolean {
+    const isEvent = job.way === 'record' || job.way === 'replay'
+    return isEvent && this.world.has.smallSteps && this.seenAt(job.name) > at
+  }
+
   /** An event is no job until its queue has read it, which waits only while many jobs do, or with small steps another of its key. */
   mayBeUnread(job: Job, { at, views, isEnd }: Standstill): boolean {
     const { unread, jobs } = views[job.queue]!

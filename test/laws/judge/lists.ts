@@ -29,6 +29,7 @@ function* listHasEachJobOnce(facts: Facts): Iterable<true | Breach> {
 function matchesThroughout(facts: Facts, { queue, scope, asked, heard }: Listing, job: Job): boolean {
   if (!facts.isInScope(job, queue, scope) || facts.knownAt(job) > asked || facts.mayBeRemoved(job, heard))
     return false
+  if (facts.mayBeParked(job, asked)) return false
   if (scope.states === undefined && facts.keepsStatus(job)) return true
   return !facts.mayHaveSucceeded(job, heard) && !facts.mayHaveDied(job, heard)
 }
