@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import type { Disk } from '../../shared/io/disk.ts'
+import type { Disk } from '../shared/io/disk.ts'
 
 const BYTES = 4 * 1024 * 1024
 /** It is made only where it takes no room that matters. */

@@ -122,6 +122,15 @@ test('a purge takes the parked events that it matches, and not the later ones', 
   assert.deepEqual(await valuesOf(queue), ['last'])
 })
 
+test('a removal of blocked jobs says that parked events stay', async () => {
+  const queue = await create('blocked', { order: 'key' })
+  await queue.setKey('acme', { isPaused: true })
+  await write('blocked', 'acme', numbers(10))
+  await parked(queue, 'acme', 8)
+  const { out, err } = await dmq('job', 'remove', 'blocked', '--state', 'blocked', '--key', 'acme', '--yes')
+  assert.match(out + err, /8 unread events behind blocked jobs will become jobs/)
+})
+
 test('retention waits for parked events, and those that are deleted anyway are counted', async () => {
   const queue = await create('kept', { order: 'key', topicConfig: { 'retention.ms': `${HOUR_MS}` } })
   await write('kept', 'acme', numbers(10))

@@ -372,3 +372,18 @@ test('with lossyJson, progress and updates may lose what JSON cannot carry too',
   const { progress, value } = (await queue.job(id))!
   assert.deepEqual([progress, value], [{ done: null }, { seen: {} }])
 })
+
+test('of thousands of reports that a handler does not await, the last are stored although it throws at once', async () => {
+  const queue = await scene.connect().createQueue('reporting', { attempts: 1 })
+  const id = await queue.send('first')
+  queue.work(job => {
+    for (let n = 1; n <= 3_000; n++) void Promise.all([job.log(`${n}`), job.progress(n)])
+    void job.update('last')
+    throw new Error('broken')
+  }, QUIETLY)
+  await scene.cluster.drained('reporting', PATIENTLY)
+  assert.partialDeepStrictEqual(await queue.job(id), { phase: 'dead', progress: 3_000, value: 'last' })
+  const [notice, ...lines] = await queue.log(id)
+  assert.match(notice!, /dropped the oldest 2000 lines/)
+  assert.deepEqual([lines.length, lines[0], lines.at(-1)], [1_000, '2001', '3000'])
+})

@@ -249,10 +249,7 @@ test('a disk without room for the ends of jobs hands out none, says so, and lets
   })
   assert.deepEqual(body.records, [])
   const findings = (await cluster.read('/explain/group/imports')).body
-  assert.match(
-    JSON.stringify(findings),
-    /QUEUE_LACKS_DISK.*nearly full.*dmq queue purge imports --state completed/,
-  )
+  assert.match(JSON.stringify(findings), /QUEUE_LACKS_DISK.*nearly full.*dmq explain/)
   await queue.purge({ key: 'big' })
   const ran = Promise.withResolvers()
   queue.work(({ value }) => ran.resolve(value), QUIETLY)

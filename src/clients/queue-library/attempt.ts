@@ -84,9 +84,10 @@ export class Attempt<Value> {
       return waited
     }
     try {
-      const running = traceAttempt(this.#job, handler, waitFor)
-      // Progress that the handler has not awaited must arrive before the end of its attempt.
-      const returned = await Promise.resolve(running).finally(() => reports.sent)
+      // Progress that the handler has not awaited must arrive before the end of its attempt, also if it throws at once.
+      const returned = await Promise.try(traceAttempt, this.#job, handler, waitFor).finally(
+        () => reports.sent,
+      )
       this.#end(verdictOf(returned, this.#parts, this.record, reportOwn))
     } catch (thrown) {
       const waiting = thrown instanceof WaitFor ? waitFor(thrown) : null

@@ -63,9 +63,10 @@ export class RecordsSpace implements BrokerSpace {
     return this.#freeBytes() - 2 * bytes >= 1.25 * this.#freeBytesMin
   }
 
-  /** A compaction frees space, so it may use the reserve, except what a metadata node on the same disk needs. */
+  /** A compaction frees space, so it may use the reserve, except what a metadata node on the same disk needs. Of less than that it may use half. */
   get roomForCompaction(): number {
-    return this.#freeBytes() - this.#freeBytesMin / 4
+    const free = this.#freeBytes()
+    return Math.max(free - this.#freeBytesMin / 4, free / 2)
   }
 
   /** True from shortly before clients are refused. */

@@ -100,8 +100,10 @@ test(`seed ${SEED}: the advice for a full disk leads out`, {
       async () => {
         if (await sendsMail()) return true
         const { findings } = (await cluster.read(`/explain/broker/${node.entry.id}`)).body
-        // An operator drops what takes much room, and no mails.
-        for (const command of commandsIn(findings).filter(one => one.includes('queue-')))
+        // An operator drops what takes much room, and no mails. No queue need be deleted.
+        for (const command of commandsIn(findings).filter(
+          one => one.includes('queue-') && !/queue delete|TIME/.test(one),
+        ))
           if (!followed.has(command)) {
             await cluster.dmq(...command.split(' ').slice(1), ...(command.includes('purge') ? ['--yes'] : []))
             followed.add(command)

@@ -40,5 +40,10 @@ export async function changeMatches(session: Session, groupId: string, change: C
     throw failure.reworded({ message: `${textOf(sums)}, and others may be left: ${failure.message}` })
   }
   if (sums.unread > 0) note('EVENTS_UNREAD', unreadSentence(sums.unread))
+  if (sums.staysParked)
+    note(
+      'EVENTS_UNREAD',
+      `${counted(sums.staysParked, 'unread event')} behind blocked jobs will become jobs in their turn. Without --state, those that match are skipped too`,
+    )
   return onceApplied(session, groupId, sums)
 }

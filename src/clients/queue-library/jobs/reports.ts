@@ -63,7 +63,9 @@ export class Reports implements Reporting {
   #send(kind: string, kept: number, changeOf: () => Change): Promise<void> {
     try {
       const change = changeOf()
-      return this.#backlog.add(kind, kept, () => this.#calls.change(change))
+      return this.#backlog.add(kind, kept, skipped =>
+        this.#calls.change(change.log && skipped > 0 ? { log: { ...change.log, skipped } } : change),
+      )
     } catch (error) {
       this.#report(error)
       return unheeded(Promise.reject(error))

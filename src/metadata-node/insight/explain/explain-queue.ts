@@ -249,7 +249,7 @@ function lacksDisk(queue: QueueRow): Finding[] {
   const { diskFault } = queue.ofStatuses?.direct ?? {}
   if (diskFault === undefined) return []
   const what = `the queue ${shownName(queue)} hands out no jobs, since their ends would fill the disk: ${diskFault}`
-  const remedy = advice`make room there. ${command('queue purge', queue, [], { '--state': 'completed' })} drops its completed jobs with their results, and ${command('queue purge', queue)} its unfinished ones`
+  const remedy = advice`make room there: ${dmq('explain')} names the topics and queues that take it`
   return [finding('QUEUE_LACKS_DISK', what, { remedy })]
 }
 

@@ -12,6 +12,9 @@ import { lostInBucket, objectsStay, outOfReach, tierFails, waitsForBucket } from
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
 
+/** To empty less makes no room. */
+const TOLD_BYTES_MIN = 1024 * 1024
+
 const MAKE_ROOM = advice`enlarge the disk, or free it: ${dmq('topic delete-records')}, ${dmq('topic alter -c retention.ms=...')}, ${dmq('topic delete')}, or ${dmq('reassign')}`
 
 /** Null: the broker can write. `health`: its last report, which only the controller has. */
@@ -23,7 +26,7 @@ export function whyCannotWrite(
   if (fault === undefined) return null
   const what = `broker ${brokerId} takes no records${fault.copies ? ' of clients' : ', and copies none'}: ${fault.reason}`
   const remedy = advice`${MAKE_ROOM}. The broker then takes part again by itself`
-  const because = health?.largest?.map(takesRoom)
+  const because = health?.largest?.filter(({ bytes }) => bytes >= TOLD_BYTES_MIN).map(takesRoom)
   return finding('CANNOT_WRITE', what, {
     remedy,
     ...(because && { because }),
@@ -33,14 +36,17 @@ export function whyCannotWrite(
 
 function takesRoom({ topic, bytes, queue }: NonNullable<StorageHealth['largest']>[number]): Finding {
   const takes = `${sizeText(bytes)} there`
-  if (queue === undefined) return finding('TAKES_ROOM', `the topic ${topic} takes ${takes}`)
+  if (queue === undefined)
+    return finding('TAKES_ROOM', `the topic ${topic} takes ${takes}`, {
+      remedy: advice`${dmq('topic delete-records', [topic], { '--before': 'TIME' })} drops its older records, also those that a queue or a group has yet to read`,
+    })
   if (topic !== scheduleNameOf(queue))
     return finding('TAKES_ROOM', `the dead letters of the queue ${queue} take ${takes}`, {
       remedy: advice`they are copies of its dead jobs, for other readers. ${dmq('topic delete-records', [topic], { '--before': 'latest' })} drops them`,
     })
   const purge = (state: string): Advice => dmq('queue purge', [queue], { '--state': state })
   return finding('TAKES_ROOM', `the queue ${queue} takes ${takes}`, {
-    remedy: advice`${purge('completed')} drops its completed jobs, ${purge('dead')} its dead ones, and ${dmq('queue purge', [queue])} all that have not run`,
+    remedy: advice`${purge('completed')} drops its completed jobs, ${purge('dead')} its dead ones, and ${dmq('queue purge', [queue])} all that have not run. If the disk has no room for a compaction either: ${dmq('queue delete', [queue])}`,
   })
 }
 

@@ -69,6 +69,9 @@ export const ChangedJobs = Type.Object({
   unread: Type.Optional(
     count('events that are no jobs yet. Those that match the filter are skipped, and are in no other count'),
   ),
+  staysParked: Type.Optional(
+    count('unread events behind blocked jobs. They stay, since the change takes no available jobs'),
+  ),
   left: Type.Optional(count('how many jobs are still to be looked at')),
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),

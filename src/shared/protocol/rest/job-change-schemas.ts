@@ -124,6 +124,12 @@ export const Change = Type.Object(
         id: JobId,
         lock: Lock,
         line: optional(text('the new line', LIMITS.logLength)),
+        skipped: optional(
+          whole(
+            'lines before this one that the client has dropped, since the log would not have kept them',
+            2 ** 40,
+          ),
+        ),
         keep: optional(whole('the maximum number of lines; the oldest go', LIMITS.logLines)),
       }),
     ),

@@ -75,6 +75,8 @@ export class Compactor {
   /** Makes a compaction up to an offset due, however few bytes are new. */
   hurry(held: HeldPartition, end: number): void {
     this.#hurried.set(held, end)
+    // It needs less room now.
+    this.#failedAt.delete(held)
   }
 
   /** Returns the bytes of a replica that wait for a compaction, due or not. */

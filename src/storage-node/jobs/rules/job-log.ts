@@ -7,6 +7,12 @@ export type LogSpan = {
   readonly length: number
   readonly dropped?: number | undefined
 }
+/** `skipped`: the lines before it that its client has dropped. */
+type NewLine = {
+  readonly lineLength: number | undefined
+  readonly keep: number | undefined
+  readonly skipped?: number | undefined
+}
 export type LogLimits = { readonly logLines: number; readonly logLength: number }
 
 /**
@@ -15,7 +21,7 @@ export type LogLimits = { readonly logLines: number; readonly logLength: number 
  */
 export function logAfter(
   before: LogSpan,
-  { lineLength, keep }: { readonly lineLength: number | undefined; readonly keep: number | undefined },
+  { lineLength, keep, skipped = 0 }: NewLine,
   limits: LogLimits,
 ): LogSpan {
   const end = before.end + (lineLength === undefined ? 0 : 1)
@@ -26,7 +32,8 @@ export function logAfter(
   const first = Math.max(wanted, end - limits.logLines, before.end - oldLinesMax)
   const length = Math.round(average * Math.max(0, before.end - first)) + (first < end ? (lineLength ?? 0) : 0)
   // Lines that `keep` would have removed anyway are not missed.
-  const dropped = Math.min((before.dropped ?? 0) + first - before.first, (keep ?? end) - (end - first))
+  const missed = (before.dropped ?? 0) + skipped + first - before.first
+  const dropped = keep === undefined ? missed : Math.min(missed, keep - (end - first))
   return { first, end, length, dropped: dropped > 0 ? dropped : undefined }
 }
 

@@ -40,6 +40,8 @@ export type BulkPage = {
   readonly left: number
   /** Events that are no jobs yet, and are skipped if they match. */
   readonly unread?: number
+  /** Parked events that stay, although the blocked jobs before them may go. */
+  readonly staysParked?: number
   readonly relatives: readonly Relatives[]
   readonly pending?: Pending | undefined
   readonly next: string | null
@@ -62,8 +64,11 @@ export async function changeMany(queue: QueueJobs, request: BulkRequest, after?:
   // Before the selection, so that no event becomes a job in between.
   const unread =
     action === 'retry' || !phases.includes('available') ? 0 : await skipUnread(queue, wanted, isDryRun)
+  const leavesParked = action !== 'retry' && phases.includes('blocked') && !phases.includes('available')
+  const staysParked = leavesParked ? ((await viewOfQueue(queue)).subscription?.parkedBlocked ?? 0) : 0
   const skipped = {
     ...NOTHING,
+    ...(staysParked > 0 && { staysParked }),
     ...(unread > 0 && (hasFilter ? { unread } : { tally: { available: unread } })),
   }
   const { cursor, left } = await select(queue, { wanted, isDryRun })

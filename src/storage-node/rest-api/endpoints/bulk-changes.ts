@@ -23,7 +23,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
   const phases = phasesToChange(action, body.state)
   const open = action === 'purge' && jobTestOf(filter) === null ? openToPurge : openToChangeMany
   const queue = open(context, call, phases)
-  const { tally, spared, left, unread, relatives, idTaken, pending, next } = await changeMany(
+  const { tally, spared, left, unread, staysParked, relatives, idTaken, pending, next } = await changeMany(
     queue,
     { action, phases, filter, isDryRun },
     after,
@@ -40,6 +40,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     ...(next !== null && left > 0 && { left }),
     ...(relatives.length > 0 && { flows }),
     ...(unread !== undefined && { unread }),
+    ...(staysParked !== undefined && { staysParked }),
     ...(idTaken > 0 && { staysDead: { idTaken } }),
     ...(action === 'retry' && spared > 0 && { spared: 0, cancelled: spared }),
     ...(pending && { pending }),

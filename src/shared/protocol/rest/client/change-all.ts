@@ -14,6 +14,7 @@ export type ChangeSums = {
   readonly spared: number
   readonly cancelled: number
   readonly unread: number
+  readonly staysParked?: number | undefined
   readonly left: number
   readonly flows?: FlowsTouched | undefined
   /** Dead jobs that stay so, since other jobs have reserved their ids. */
@@ -55,6 +56,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
     spared: sums.spared + page.spared,
     cancelled: sums.cancelled + (page.cancelled ?? 0),
     unread: Math.max(sums.unread, page.unread ?? 0),
+    ...((page.staysParked ?? sums.staysParked) && { staysParked: page.staysParked ?? sums.staysParked }),
     left: page.left ?? 0,
     flows: page.flows ?? sums.flows,
     ...(page.pending && { pending: page.pending }),

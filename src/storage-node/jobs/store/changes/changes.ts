@@ -128,9 +128,13 @@ function update(
   return { id }
 }
 
-function log(transaction: Transaction, status: Status, { line, keep }: ChangeOf<'log'>): ChangeResult {
+function log(
+  transaction: Transaction,
+  status: Status,
+  { line, keep, skipped }: ChangeOf<'log'>,
+): ChangeResult {
   const { id, log: before = { first: 0, end: 0, length: 0, lastAt: 0 } } = status
-  const span = logAfter(before, { lineLength: line?.length, keep }, STATUS_LIMITS)
+  const span = logAfter(before, { lineLength: line?.length, keep, skipped }, STATUS_LIMITS)
   const { first, end } = span
   dropLogLines(transaction, status, Math.min(first, before.end))
   let { lastAt } = before
