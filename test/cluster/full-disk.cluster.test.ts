@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/http.ts'
+import { asRoot, bytesLeftIn, mountSmallDisk } from '../harness/small-disk.ts'
 import { until } from '../harness/until.ts'
-import { asRoot, bytesLeftIn, mountSmallDisk } from './small-disk.ts'
 
 const MIB = 1024 * 1024
 test(

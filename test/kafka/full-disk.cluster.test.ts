@@ -6,12 +6,12 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { HANGS_MS } from '../../src/storage-node/node/disk-watch.ts'
-import { asRoot, bytesLeftIn, mountSmallDisk } from '../cluster/small-disk.ts'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/http.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'
 import { createTopic, kafkaPort } from '../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../harness/node-process.ts'
+import { asRoot, bytesLeftIn, mountSmallDisk } from '../harness/small-disk.ts'
 import { until } from '../harness/until.ts'
 
 const MIB = 1024 * 1024

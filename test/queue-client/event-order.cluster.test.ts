@@ -5,7 +5,9 @@ import { test } from 'node:test'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
-import { create, dmq, drain, numbers, scene } from './event-scene.ts'
+import { create, dmq, drain, numbers, scene, useScene } from './event-scene.ts'
+
+useScene()
 
 test('the events of a key keep their order across partitions that were added before the queue, and in a replay', async () => {
   await scene.cluster.createTopic('grown', { partitions: 1 })

@@ -7,7 +7,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { until } from '../harness/until.ts'
-import { create, dmq, drain, numbers, scene, valuesOf, write } from './event-scene.ts'
+import { create, dmq, drain, numbers, scene, useScene, valuesOf, write } from './event-scene.ts'
+
+useScene()
 
 test('a topic that is made again is read from its start, under new run ids', async () => {
   const queue = await create('follower', { topic: 'refilled' })

@@ -1,4 +1,4 @@
-// What the tests of subscriptions share. A file that imports this gets a cluster, which is cleared after each test.
+// What the tests of subscriptions share.
 
 import { after, afterEach, before } from 'node:test'
 import type { Job, Queue, QueueOptions, QueueSettings } from '../../src/clients/queue-library/index.ts'
@@ -6,11 +6,15 @@ import { runCommand } from '../harness/cli.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 export let scene: Scene
-before(async () => {
-  scene = await Scene.start()
-})
-afterEach(() => scene.clear())
-after(() => scene?.[Symbol.asyncDispose]())
+
+/** Gives the file that calls it a cluster, which is cleared after each test. */
+export function useScene(): void {
+  before(async () => {
+    scene = await Scene.start()
+  })
+  afterEach(() => scene.clear())
+  after(() => scene?.[Symbol.asyncDispose]())
+}
 
 export const create = (name: string, settings: QueueSettings & QueueOptions<any> = {}) =>
   scene.connect().createQueue<any>(name, { backoff: 'off', lockMs: HOUR_MS, ...settings })

@@ -8,7 +8,9 @@ import { avroOf, registerUploads } from '../harness/avro-events.ts'
 import { ask } from '../harness/http.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
-import { create, dmq, drain, numbers, scene, valuesOf, write } from './event-scene.ts'
+import { create, dmq, drain, numbers, scene, useScene, valuesOf, write } from './event-scene.ts'
+
+useScene()
 
 test('an event whose schema is missing is dead and holds nothing up, and its retry decodes it', async () => {
   const { cluster } = scene

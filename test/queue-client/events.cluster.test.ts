@@ -7,8 +7,10 @@ import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { runCommand } from '../harness/cli.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
-import { create, dmq, drain, numbers, scene, valuesOf, write } from './event-scene.ts'
+import { create, dmq, drain, numbers, scene, useScene, valuesOf, write } from './event-scene.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from './scene.ts'
+
+useScene()
 
 test('each queue on a topic has its own filter, key, jobs and results', async () => {
   const scans = await create('scans', { topic: 'uploads', where: 'type = "file"', keyBy: 'tenant.id' })

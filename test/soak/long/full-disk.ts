@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { connect, type Job, Reject } from '../../../src/clients/queue-library/index.ts'
-import { asRoot, mountSmallDisk } from '../../cluster/small-disk.ts'
 import { Chance } from '../../harness/chance.ts'
 import { Cluster } from '../../harness/cluster.ts'
+import { asRoot, mountSmallDisk } from '../../harness/small-disk.ts'
 import { until } from '../../harness/until.ts'
 
 const MIB = 2 ** 20

@@ -19,7 +19,6 @@ import type { Move } from '../store/effects.ts'
 import { type JobTest, jobTestOf, searchedIn } from '../store/job-filter.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction, StoredNote, Transaction } from '../store/transaction.ts'
-import { sumOf } from '../subscription/cursor.ts'
 import { freeDiskAfter } from './free-disk.ts'
 import { noteRelatives } from './relatives.ts'
 import { phaseOfStatus, verdictOn, wasThereAt } from './rules.ts'
@@ -102,7 +101,7 @@ export class BulkChanges {
     }
     if (walk.next === walk.size) this.walks.delete(step.id)
     const isOver = walk.next === walk.size && step.boundary !== undefined && !step.isDryRun
-    if (isOver && step.wanted.action !== 'retry') freeDiskAfter(store, sumOf(Object.values(stepped.tally)))
+    if (isOver && step.wanted.action !== 'retry') freeDiskAfter(store, stepped.tally)
     const pending = isOver ? await this.#pendingOf(run) : undefined
     return {
       ...stepped,

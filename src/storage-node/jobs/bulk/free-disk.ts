@@ -1,3 +1,4 @@
+import type { Tally } from '../../../shared/protocol/peers/bulk-messages.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Store } from '../store/store.ts'
 
@@ -6,7 +7,8 @@ const WORTH = { part: 0.1, bytesPerJob: 256 * 1024 }
 const LOG_BYTES_MIN = 4 * 1024 * 1024
 
 /** Has all replicas compact a queue's log after a large purge. One that is away does so within `max.compaction.lag.ms`. */
-export function freeDiskAfter({ table, schedule: { held }, broker }: Store, removed: number): void {
+export function freeDiskAfter({ table, schedule: { held }, broker }: Store, tally: Tally): void {
+  const removed = Object.values(tally).reduce((sum, count) => sum + count, 0)
   const { image } = broker.clusterView
   const log = image.topicById(held.topicId)
   const isWorthIt = removed >= Math.min(WORTH.part * (table.size + removed), held.bytes / WORTH.bytesPerJob)
