@@ -179,7 +179,7 @@ export class Subscription {
     // Until the jobs of its share group have their statuses, no list has them.
     if (isBefore(latest, latest.takeOver?.met)) return ROUND.events
     if (lanes === null) return READY_MAX - this.#takenIn
-    const room = readingRoomOf(lanes.rules, lanes.sums)
+    const room = readingRoomOf(lanes.rules, lanes.sums, READY_MAX)
     return latest.takeOver === undefined ? room : Math.min(room, TAKE_OVER_MAX - this.#takenIn)
   }
 

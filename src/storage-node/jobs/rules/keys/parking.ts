@@ -1,7 +1,6 @@
 // How many events of a key may be jobs at one time. A key that has more is *parked*: its further events stay in the topic, and the cursor
 // reads on for the other keys. So memory grows with the number of keys, and not with their backlogs.
 
-import { READY_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
 import { freeSlotsOf, type KeyRules, type KeyStop, type LaneState, NO_KEY, rateOf } from './lane.ts'
 
 export type ParkingLimits = {
@@ -27,8 +26,12 @@ export type Parking = { readonly rules: KeyRules; readonly limits: ParkingLimits
 const OPEN_KEYS_MAX = 10_000
 
 /** Returns how many more events the cursor may take before it pauses. `open`: the keys whose events could begin, and those jobs. */
-export function readingRoomOf({ isFair }: KeyRules, open: { openKeys: number; openTakenIn: number }): number {
-  return isFair ? OPEN_KEYS_MAX - open.openKeys : READY_MAX - open.openTakenIn
+export function readingRoomOf(
+  { isFair }: KeyRules,
+  open: { openKeys: number; openTakenIn: number },
+  readyMax: number,
+): number {
+  return isFair ? OPEN_KEYS_MAX - open.openKeys : readyMax - open.openTakenIn
 }
 
 /** A key that fills many slots gets more, or its workers would wait for the topic. */

@@ -206,7 +206,10 @@ test('a key is parked in a fair queue or behind a limit, and not where its backl
 
 test('reading pauses by the keys that could begin in a fair queue, and else by the jobs', () => {
   const open = { openKeys: 10, openTakenIn: 1_000 }
-  assert.deepEqual([readingRoomOf({ ...PLAIN, isFair: true }, open), readingRoomOf(PLAIN, open)], [9_990, 0])
+  assert.deepEqual(
+    [readingRoomOf({ ...PLAIN, isFair: true }, open, 1_000), readingRoomOf(PLAIN, open, 1_000)],
+    [9_990, 0],
+  )
 })
 
 function spansOf(partitions: number[], isMerged = false): Span[] {
