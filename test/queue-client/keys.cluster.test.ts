@@ -222,7 +222,7 @@ test('a job that holds its key runs first again, and its handler sees the attemp
   const queue = await newQueue({ fair: true })
   const [id] = await send(queue, 'a', 5)
   const ran: unknown[] = []
-  const handler = ({ value, attempt, postponed }: any) => {
+  const handler = async ({ value, attempt, postponed }: any) => {
     if (ran.push([value, attempt, postponed?.count, postponed?.reason].join().replace(/,+$/, '')) === 1)
       throw new Retry('429', { delay: '10m', counts: false, holdsKey: true })
   }

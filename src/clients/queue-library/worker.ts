@@ -243,10 +243,15 @@ export class QueueWorker<Value> implements Worker {
     }
     const { receipt, status } = attempt.record
     acknowledger.add({ receipt, verdict, isChild: status.parent !== undefined, onLost })
-    if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey))
-      for (const other of prefetched)
-        if (verdict.holdsQueue || exactTextOf(other.record.key) === exactTextOf(attempt.record.key))
-          other.giveBack()
+    if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey)) {
+      const key = exactTextOf(attempt.record.key)
+      const held = [...prefetched].filter(
+        ({ record }) => verdict.holdsQueue || exactTextOf(record.key) === key,
+      )
+      // All leave first, since the end of each fills the free slot.
+      for (const other of held) prefetched.delete(other)
+      for (const other of held) other.giveBack()
+    }
     this.#fill()
     this.#changed()
   }
