@@ -9,6 +9,7 @@ import type { HeldPartition } from '../../../../src/storage-node/broker/held-par
 import { BROKER_LIMITS } from '../../../../src/storage-node/broker/limits.ts'
 import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
+import { until as eventually } from '../../../harness/until.ts'
 import { raised } from '../../shared/metadata/machine.ts'
 import { recordsOf, type Said, said } from '../records/compacted.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
@@ -95,8 +96,12 @@ test('a tombstone stays while a replica is away, and until that has compacted it
 
   await compact(brokers, 2)
   await write(brokers, [1, 2])
-  for (const id of [1, 2]) await compact(brokers, id)
-  for (const id of [1, 2]) assert.deepEqual(await valuesOfGone(brokers, id), [])
+  // A broker that has just restarted may miss the other's question, and the next pass asks again.
+  for (const id of [1, 2])
+    await eventually(`broker ${id} has removed the tombstone`, async () => {
+      await compact(brokers, id)
+      return (await valuesOfGone(brokers, id)).length === 0
+    })
 })
 
 test('a replica does not say how far it is compacted to one with older metadata, which may not know all replicas', async () => {
