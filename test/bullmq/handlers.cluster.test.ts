@@ -133,6 +133,23 @@ test('a full log drops its oldest lines and says so; a long line is cut; large p
   assert.match((await failureOf(queue.updateJobProgress(id, 'x'.repeat(20_000)))).message, /limit is 16384/)
 })
 
+test('a progress for each of many rows replaces those that wait, so the last one and a line before them are stored', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  const { id } = await queue.add('a', {})
+  const worker = byHand(name)
+  const errors = errorsOf(worker)
+  const job = await next(worker)
+  await Promise.all([
+    job.log('begun'),
+    ...Array.from({ length: 30_000 }, (_, i) => job.updateProgress(i + 1)),
+  ])
+  assert.deepEqual(
+    [(await queue.getJob(id)).progress, (await queue.getJobLogs(id)).logs, errors],
+    [30_000, ['begun'], []],
+  )
+})
+
 test('a job can fail whatever its options and its backoff are, and its event has the reason that it has', async () => {
   const name = newName()
   const queue = app.queue(name)

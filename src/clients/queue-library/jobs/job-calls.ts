@@ -45,6 +45,8 @@ export class JobCalls {
     let heard: ChangeResult | undefined
     // A patient change is one of a job that runs, and so their number has a bound.
     if (patience === undefined) this.sender.requireRoom()
+    const progressOf =
+      patience === 'yields' && change.update?.progress !== undefined ? change.update.id : undefined
     const result = await this.sender.send(
       changeLine(change),
       signal,
@@ -52,7 +54,9 @@ export class JobCalls {
         heard = one as ChangeResult
       },
       patience,
+      progressOf,
     )
+    if (heard === undefined && result === 'stored') return { id: progressOf! }
     if (heard === undefined) throw result
     if (heard.pending !== undefined) await this.applied(heard, signal, patience !== undefined)
     return checked(heard)
