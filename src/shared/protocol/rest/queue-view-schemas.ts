@@ -188,7 +188,7 @@ export const SubscriptionView = Type.Object(
   {
     replaying: count('those of the unread events that a replay reads again'),
     parked: count('those of them that stay in the topic until their keys have fewer jobs; an upper bound'),
-    parkedBlocked: count('those of the parked events whose keys have blocked jobs'),
+    parkedBlocked: count('those of the parked events whose keys have blocked jobs, or are held by dead ones'),
     stoppedBy: Nullable(
       oneOf(
         ['dead', 'full', 'fault'],

@@ -24,7 +24,7 @@ export const USUAL_STEPS: StepLimits = {
   jobsInRequest: 20_000,
   named: 1_000,
   waitMs: 1_000,
-  parking: { jobs: { shared: 20_000, least: 2, most: 1_000 }, retrying: 10_000, turns: 64 },
+  parking: { jobs: { shared: 20_000, least: 1, most: 1_000 }, retrying: 10_000, turns: 64 },
 }
 
 /** For tests, whose few jobs then pass each limit. */

@@ -34,11 +34,15 @@ export function readingRoomOf(
   return isFair ? OPEN_KEYS_MAX - open.openKeys : readyMax - open.openTakenIn
 }
 
-/** A key that fills many slots gets more, or its workers would wait for the topic. */
-function quotaOf({ limits, keys }: Parking, { keyHash, running, retrying }: KeyLoad): number {
+/** A key that fills many slots gets more, or its workers would wait for the topic. A dead job that holds its key counts as one of its jobs. */
+function quotaOf({ limits, keys }: Parking, { keyHash, running, retrying, stop }: KeyLoad): number {
   const { shared, least, most } = limits.jobs
   if (keyHash !== NO_KEY && retrying >= limits.retrying) return 0
-  return Math.max(least, Math.min(most, Math.floor(shared / Math.max(1, keys)))) + 2 * running
+  return (
+    Math.max(least, Math.min(most, Math.floor(shared / Math.max(1, keys)))) +
+    2 * running -
+    Number(stop === 'dead')
+  )
 }
 
 /** True if the next event of a key is to be parked. `added`: its jobs that the lane does not have yet. */

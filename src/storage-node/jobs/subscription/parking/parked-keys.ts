@@ -134,7 +134,7 @@ export class ParkedKeys {
       for (const { partition, count } of spans) parked[partition]! += count
       const lane = this.laneOf(keyHash)
       const whole = { ...lane, waiting: lane.waiting + lane.parked }
-      if (lane.waiting > lane.unblocked) parkedBlocked += lane.parked
+      if (lane.waiting > lane.unblocked || lane.stop === 'dead') parkedBlocked += lane.parked
       parkedStartable += shownStateOf(this.#store.rules, whole, lane.stop).unblocked - lane.unblocked
     }
     return { parked, parkedStartable, parkedBlocked }

@@ -202,6 +202,10 @@ test('a key is parked in a fair queue or behind a limit, and not where its backl
     [false, false, true],
   )
   assert.equal(isParked(fair, { takenIn: 0, retrying: 100 }), true)
+  assert.deepEqual(
+    [1, 6].map(keys => isParked(ORDERED, { takenIn: 0, stop: 'dead' }, keys)),
+    [false, true],
+  )
 })
 
 test('reading pauses by the keys that could begin in a fair queue, and else by the jobs', () => {
