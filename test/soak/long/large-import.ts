@@ -23,18 +23,21 @@ const numbers = (length: number, from = 0) => Array.from({ length }, (_, i) => f
 
 async function start(t: TestContext, storage: number) {
   const cluster = await startKafkaCluster(storage, ['--memory', `${MEMORY_MIB}MiB`])
-  t.after(() => cluster[Symbol.asyncDispose]())
+  // The clients end first, or they would wait for the cluster to come back.
+  const parts = new AsyncDisposableStack()
+  parts.use(cluster)
+  t.after(() => parts.disposeAsync())
   const brokers = await Array.fromAsync(
     cluster.storage,
     async node => `localhost:${await kafkaPort(cluster, node)}`,
   )
   const dmq = connect({ urls: cluster.storage.map(({ url }) => url), timeoutMs: PATIENCE_MS })
-  t.after(() => dmq.close({ graceMs: 0 }))
+  parts.defer(() => dmq.close({ graceMs: 0 }))
   const peakMib = watchMemory(() => cluster.storage.map(({ pid }) => pid))
   async function writerTo(topic: string) {
     const producer = clientOf(brokers).producer({ idempotent: true })
     await producer.connect()
-    t.after(() => producer.disconnect())
+    parts.defer(() => producer.disconnect())
     return (events: (readonly [key: string, value: unknown])[]) =>
       producer.send({
         topic,
