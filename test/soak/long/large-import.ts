@@ -12,7 +12,7 @@ import { until } from '../../harness/until.ts'
 const EVENTS = Number(process.env.DMQ_TEST_EVENTS ?? 2_000_000)
 /** Under order by key each job waits for the commit of the one before, so all of an import take hours. The rest then runs side by side. */
 const IN_ORDER = Number(process.env.DMQ_TEST_IN_ORDER ?? 20_000)
-const KEYS = Number(process.env.DMQ_TEST_KEYS ?? 20_000)
+const KEYS = Number(process.env.DMQ_TEST_KEYS ?? 50_000)
 const BROKERS = Number(process.env.DMQ_TEST_BROKERS ?? 3)
 const MEMORY_MIB = 256
 const BATCH = 1_000
