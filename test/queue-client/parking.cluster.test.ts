@@ -131,6 +131,28 @@ test('a removal of blocked jobs says that parked events stay', async () => {
   assert.match(out + err, /8 unread events behind blocked jobs will become jobs/)
 })
 
+test('keys that dead jobs hold need no waiting job, let their queue be idle, and go on after a restart and a redrive', async () => {
+  const queue = await create('held', { order: 'key', attempts: 1 })
+  const keys = ['a', 'b', 'c']
+  for (const key of keys) await write('held', key, [0])
+  const worker = queue.work(() => Promise.reject(new Error('down')), QUIETLY)
+  await until('all are dead', async () => (await queue.counts()).dead === keys.length)
+  for (const key of keys) await write('held', key, numbers(4, 1))
+  await scene.cluster.idle('held', PATIENTLY)
+  await worker.stop()
+  assert.partialDeepStrictEqual(await queue.counts(), { blocked: 0, unread: 12 })
+  assert.match((await dmq('explain', 'queue', 'held')).out, /4 unread events behind the dead job/)
+
+  await restart()
+  assert.equal((await dmq('queue', 'redrive', 'held')).code, 0)
+  const byKey = Map.groupBy(await drain(queue), ({ key }) => key)
+  for (const key of keys)
+    assert.deepEqual(
+      byKey.get(key)!.map(({ value }) => value),
+      numbers(5),
+    )
+})
+
 test('retention waits for parked events, and those that are deleted anyway are counted', async () => {
   const queue = await create('kept', { order: 'key', topicConfig: { 'retention.ms': `${HOUR_MS}` } })
   await write('kept', 'acme', numbers(10))

@@ -24,7 +24,7 @@ export const USUAL_STEPS: StepLimits = {
   jobsInRequest: 20_000,
   named: 1_000,
   waitMs: 1_000,
-  parking: { jobs: { shared: 20_000, least: 1, most: 1_000 }, retrying: 10_000, turns: 64 },
+  parking: { jobs: { shared: 20_000, most: 1_000 }, retrying: 10_000, turns: 64 },
 }
 
 /** For tests, whose few jobs then pass each limit. */
@@ -35,5 +35,5 @@ export const SMALL_STEPS: StepLimits = {
   jobsInRequest: 6,
   named: 2,
   waitMs: 1,
-  parking: { jobs: { shared: 4, least: 1, most: 2 }, retrying: 20, turns: 2 },
+  parking: { jobs: { shared: 4, most: 2 }, retrying: 20, turns: 2 },
 }

@@ -4,8 +4,8 @@
 import { freeSlotsOf, type KeyRules, type KeyStop, type LaneState, NO_KEY, rateOf } from './lane.ts'
 
 export type ParkingLimits = {
-  /** The waiting jobs that all keys share, and the least and the most that one key gets of those. */
-  readonly jobs: { readonly shared: number; readonly least: number; readonly most: number }
+  /** The waiting jobs that all keys share, and the most that one key gets of those. Each gets one at least. */
+  readonly jobs: { readonly shared: number; readonly most: number }
   /** A key with so many jobs in a backoff gets no further ones. */
   readonly retrying: number
   /** The sequence numbers that are kept for parked events, in case a send has to wait for them. */
@@ -36,13 +36,10 @@ export function readingRoomOf(
 
 /** A key that fills many slots gets more, or its workers would wait for the topic. A dead job that holds its key counts as one of its jobs. */
 function quotaOf({ limits, keys }: Parking, { keyHash, running, retrying, stop }: KeyLoad): number {
-  const { shared, least, most } = limits.jobs
+  const { shared, most } = limits.jobs
   if (keyHash !== NO_KEY && retrying >= limits.retrying) return 0
-  return (
-    Math.max(least, Math.min(most, Math.floor(shared / Math.max(1, keys)))) +
-    2 * running -
-    Number(stop === 'dead')
-  )
+  const share = Math.max(1, Math.min(most, Math.floor(shared / Math.max(1, keys))))
+  return share + 2 * running - Number(stop === 'dead')
 }
 
 /** True if the next event of a key is to be parked. `added`: its jobs that the lane does not have yet. */

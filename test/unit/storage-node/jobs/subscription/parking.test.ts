@@ -23,7 +23,7 @@ import {
 } from '../../../../../src/storage-node/jobs/subscription/parking/spans.ts'
 import { Chance } from '../../../../harness/chance.ts'
 
-const LIMITS = { jobs: { shared: 6, least: 1, most: 3 }, retrying: 100, turns: 2 }
+const LIMITS = { jobs: { shared: 6, most: 3 }, retrying: 100, turns: 2 }
 const ORIGIN = { partition: 0, replay: null, where: '', keyBy: '' }
 const KEYS = [1, 2, 3]
 const PLAIN: KeyRules = {
