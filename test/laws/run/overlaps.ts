@@ -9,7 +9,8 @@ import type { Stage } from './stage.ts'
 import type { Step, Steps } from './step.ts'
 import { hasOwnSender } from './step.ts'
 
-const IDS = 60
+/** So many that their sends outlast what a command does before it selects its jobs. */
+const IDS = 300
 const SENDERS = 4
 const ROUNDS = 3
 
