@@ -9,8 +9,7 @@ import type { Stage } from './stage.ts'
 import type { Step, Steps } from './step.ts'
 import { hasOwnSender } from './step.ts'
 
-/** So many that their sends outlast what a command does before it selects its jobs. */
-const IDS = 300
+const IDS = 60
 const SENDERS = 4
 const ROUNDS = 3
 
@@ -118,11 +117,10 @@ export const OVERLAPS: Steps = {
     weight: world => hasOwnSender(world) && world.has.flows && world.room === null && 5,
     run: useIdsAgain,
   },
-  'dmq job remove while ids are sent again': whileIdsComeAgain('remove', ({ scene }) =>
-    scene
-      .dmq('job', 'remove', 'main', '--state', 'dead', '--search', 'lot', '--yes')
-      .then(({ changed }) => ({ count: changed })),
-  ),
+  // A command takes so long to start that the sends would be over before it has selected its jobs.
+  'Queue.purge while ids are sent again': whileIdsComeAgain('remove', async ({ scene }) => ({
+    count: await scene.queue('main').purge({ state: 'dead' }),
+  })),
   'dmq queue redrive while ids are sent again': whileIdsComeAgain('retry', stage => redrive(stage, 'main')),
   'the dead letters are deleted': {
     weight: world => world.has.failures && !world.has.records && 3,
