@@ -52,6 +52,9 @@ export function addServerCommands(program: Command): void {
     await prepareAddress(options, setup)
     const { watchSaturation } = await import('./storage/saturation.ts')
     watchSaturation({ clock: nodeWorld.clock, log: setup.log })
+    const { saveMemoryNearLimit } = await import('./storage/memory-limit.ts')
+    const { defaultMemoryBytes } = await import('./storage/memory-budgets.ts')
+    saveMemoryNearLimit(nodeWorld.clock, options.memoryBytes ?? defaultMemoryBytes())
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
   })
 

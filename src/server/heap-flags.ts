@@ -33,7 +33,14 @@ function nameOf(flag: string): string {
  */
 export function keepHeapTight(): void {
   flushCompileCache()
-  setFlagsFromString('--heap-growing-percent=40')
+  letHeapGrow('usual')
+}
+
+/** By how much the heap grows beyond its live objects before the next full collection. */
+const GROWTH_PERCENT = { usual: 40, nearLimit: 10 }
+
+export function letHeapGrow(by: keyof typeof GROWTH_PERCENT): void {
+  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[by]}`)
 }
 
 /**

@@ -1,11 +1,11 @@
 import { read } from 'node:fs'
-import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
 import { promisify } from 'node:util'
 import type { Piece } from '../base/file-range.ts'
 import { FileRange } from '../base/file-range.ts'
 import { pool } from '../base/memory-pool.ts'
 import { Semaphore } from '../base/semaphore.ts'
+import { cFunction } from './libc.ts'
 import { isEncrypted } from './tls/peer.ts'
 
 /** Bytes that go the usual way when the socket is full. The end of their write says when it has room again. */
@@ -27,7 +27,6 @@ type Calls = {
   readonly dup: (descriptor: number) => number
   readonly close: (descriptor: number) => number
 }
-type Koffi = { load(library: null): { func(declaration: string): unknown } }
 
 const readFile = promisify(read)
 const pooledCalls = new Semaphore(CALLS_MAX)
@@ -40,17 +39,9 @@ export function canSendFiles(): boolean {
 }
 
 function loadCalls(): Calls | null {
-  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null
-  try {
-    const libc = (createRequire(import.meta.url)('koffi') as Koffi).load(null)
-    return {
-      sendfile: libc.func('long sendfile(int, int, const int64_t *, size_t)'),
-      dup: libc.func('int dup(int)'),
-      close: libc.func('int close(int)'),
-    } as Calls
-  } catch {
-    return null
-  }
+  const sendfile = cFunction('long sendfile(int, int, const int64_t *, size_t)')
+  if (sendfile === null) return null
+  return { sendfile, dup: cFunction('int dup(int)'), close: cFunction('int close(int)') } as Calls
 }
 
 /**

@@ -55,7 +55,9 @@ export class Lane {
   holders = 0
   /** Its events that are still in the topic, and the first sequence number that each span of them has kept, in rising order. */
   parked = 0
-  parkedTurns: number[] | null = null
+  parkedTurns: readonly number[] | null = null
+  /** Those of them that users see as available. */
+  parkedStartable = 0
   /** Of its next job. */
   priority = 0
   sequence = 0
@@ -129,6 +131,8 @@ export class KeyLanes implements Watcher {
     openKeys: 0,
     openTakenIn: 0,
     behindBarrier: 0,
+    parkedStartable: 0,
+    parkedBlocked: 0,
   }
   /** The lanes with parked events that have changed since their reader has looked. */
   readonly changedParked = new Set<Lane>()
@@ -327,10 +331,8 @@ export class KeyLanes implements Watcher {
       setNext(lane, priority, turn)
   }
 
-  #count(
-    { waiting, available, unblocked, limitedBy, takenIn, isBehindBarrier, isBehindParked }: Lane,
-    by: 1 | -1,
-  ): void {
+  #count(lane: Lane, by: 1 | -1): void {
+    const { waiting, available, unblocked, limitedBy, takenIn, isBehindBarrier, isBehindParked } = lane
     const { sums } = this
     sums.waiting += by * waiting
     sums.available += by * available
@@ -339,6 +341,8 @@ export class KeyLanes implements Watcher {
     if (available > 0 && takenIn > 0) sums.openKeys += by
     if (isBehindBarrier || isBehindParked) sums.behindBarrier += by * waiting
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
+    sums.parkedStartable += by * lane.parkedStartable
+    if (waiting > unblocked || lane.stop === 'dead') sums.parkedBlocked += by * lane.parked
   }
 
   /** Keeps a lane in the contest of its next job while that may begin. */
@@ -394,6 +398,8 @@ export class KeyLanes implements Watcher {
     const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
     lane.unblocked = unblocked
     lane.limitedBy = limitedBy
+    lane.parkedStartable =
+      lane.parked && shownStateOf(rules, lane, stop, lane.waiting + lane.parked).unblocked - unblocked
     this.#count(lane, 1)
 
     if (rules.isFair) this.#contend(lane, now)
@@ -417,10 +423,10 @@ function isSentAfter({ keyHash, sequence, isNextTakenIn }: Lane, turn = Number.P
 function countParked(lane: Lane, events: number, turn: number, by: 1 | -1): void {
   const turns = lane.parkedTurns ?? []
   const index = lowerBound(turns.length, i => turns[i]! < turn)
-  if (by > 0) turns.splice(index, 0, turn)
-  else turns.splice(index, 1)
+  // An array that has grown keeps room for 16 more.
+  const after = by > 0 ? turns.toSpliced(index, 0, turn) : turns.toSpliced(index, 1)
   lane.parked += by * events
-  lane.parkedTurns = turns.length === 0 ? null : turns
+  lane.parkedTurns = after.length === 0 ? null : after
 }
 
 function isFrom(first: Place | null, sortKey: number, turn: Turn): boolean {

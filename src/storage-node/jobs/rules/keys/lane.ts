@@ -88,11 +88,12 @@ export function shownStateOf(
   rules: KeyRules,
   lane: LaneState & { readonly waiting: number },
   stop: KeyStop | null,
+  waiting = lane.waiting,
 ): { readonly unblocked: number; readonly limitedBy: KeyStop | null } {
   const rate = rateOf(rules, lane)
   const isBriefly = stop === 'rate' && rate!.intervalUs <= SLOW_RATE_US
   if (stop !== null && !isBriefly) return { unblocked: 0, limitedBy: stop }
-  const bySlots = Math.min(lane.waiting, freeSlotsOf(rules, lane))
+  const bySlots = Math.min(waiting, freeSlotsOf(rules, lane))
   const unblocked = Math.min(bySlots, rate?.burst ?? bySlots)
   return { unblocked, limitedBy: unblocked < bySlots ? 'rate' : null }
 }

@@ -1,6 +1,5 @@
 import type { CursorFacts } from '../../../../shared/protocol/peers/subscription-messages.ts'
 import { Lane } from '../../rules/keys/key-lanes.ts'
-import { shownStateOf } from '../../rules/keys/lane.ts'
 import type { Parking } from '../../rules/keys/parking.ts'
 import { turnOf } from '../../rules/table/turn.ts'
 import { withoutLimit } from '../../store/capacity.ts'
@@ -26,6 +25,8 @@ export class ParkedKeys {
   /** It grows whenever records that a reader has fetched may be gone. */
   cuts = 0
   readonly all = new Map<number, ParkedKey>()
+  /** Their events, by partition. */
+  readonly #events: number[] = []
   readonly #store: Store
   readonly #cursor: StoredCursor
   #loading: Promise<void> | null = null
@@ -91,10 +92,14 @@ export class ParkedKeys {
   set(keyHash: number, spans: readonly Span[]): void {
     const [first] = spans
     const known = this.all.get(keyHash)
+    for (const { partition, count } of known?.spans ?? NO_SPANS) this.#events[partition]! -= count
+    for (const { partition, count } of spans) this.#events[partition] = (this.#events[partition] ?? 0) + count
     if (first === undefined) return void this.all.delete(keyHash)
     const scanned =
       known !== undefined && known.spans[0]!.serial === first.serial ? Math.min(known.next, first.last) : 0
-    this.all.set(keyHash, { spans, next: Math.max(first.next, scanned), servedAt: known?.servedAt ?? 0 })
+    const next = Math.max(first.next, scanned)
+    // A copy has no room to grow, which would take more than the span.
+    this.all.set(keyHash, { spans: spans.slice(), next, servedAt: known?.servedAt ?? 0 })
   }
 
   /** Changes all spans, in as many transactions as that takes, and for as long as `isValid` holds. `areLost`: the events of those that end count as lost. */
@@ -127,16 +132,8 @@ export class ParkedKeys {
   }
 
   counts(partitions: number): Pick<CursorFacts, 'parked' | 'parkedStartable' | 'parkedBlocked'> {
-    const parked = new Array<number>(partitions).fill(0)
-    let parkedStartable = 0
-    let parkedBlocked = 0
-    for (const [keyHash, { spans }] of this.all) {
-      for (const { partition, count } of spans) parked[partition]! += count
-      const lane = this.laneOf(keyHash)
-      const whole = { ...lane, waiting: lane.waiting + lane.parked }
-      if (lane.waiting > lane.unblocked || lane.stop === 'dead') parkedBlocked += lane.parked
-      parkedStartable += shownStateOf(this.#store.rules, whole, lane.stop).unblocked - lane.unblocked
-    }
+    const parked = Array.from({ length: partitions }, (_, partition) => this.#events[partition] ?? 0)
+    const { parkedStartable = 0, parkedBlocked = 0 } = this.all.size > 0 ? this.#store.keys.required.sums : {}
     return { parked, parkedStartable, parkedBlocked }
   }
 

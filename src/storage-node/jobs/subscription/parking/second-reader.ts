@@ -1,4 +1,5 @@
 import { DmqError } from '../../../../shared/base/errors.ts'
+import { sleep } from '../../../../shared/io/clock.ts'
 import { nextTurn } from '../../../../shared/io/in-steps.ts'
 import type { Topic } from '../../../../shared/metadata/topic.ts'
 import { DEAD_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
@@ -19,6 +20,7 @@ import { nextToServe, type Span, spanFrom } from './spans.ts'
 /** What is left of so many fetches is kept for so long, since a batch may have the events of many refills. */
 const KEPT = { fetches: 8, ms: 60_000 }
 const RETRY_MS = 250
+const KEYS_PER_PAUSE_MS = 500
 const DONE = Number.POSITIVE_INFINITY
 
 type Parts = {
@@ -130,6 +132,10 @@ export class SecondReader {
     source.skipTo(reached)
     // Or a reader that is faster than the replicas would pile up batches.
     await store.caughtUp()
+    // A pass looks at every parked key. One that a full node has cut short must not come again for each job that gives way.
+    const pauseMs = Math.floor(parked.all.size / KEYS_PER_PAUSE_MS)
+    if (pauseMs > 0 && reached < end && store.capacity() < ROUND.events)
+      await sleep(store.broker.clock, pauseMs)
     return reached > from
   }
 
