@@ -1,3 +1,4 @@
+import { positionText } from '../shared/base/position-text.ts'
 import { printable } from '../shared/base/printable.ts'
 import type { StoredRecord } from './types.ts'
 
@@ -7,6 +8,9 @@ const SHOWN_MAX = 10
 export function listed(records: readonly StoredRecord[], which: 'first' | 'last' = 'first'): string {
   const shown = which === 'first' ? records.slice(0, SHOWN_MAX) : records.slice(-SHOWN_MAX)
   return shown
-    .map(({ partition, offset, key, value }) => `\n  ${printable(`${partition}/${offset} ${key}: ${value}`)}`)
+    .map(
+      ({ partition, offset, key, value }) =>
+        `\n  ${printable(`${positionText({ partition, offset })} ${key}: ${value}`)}`,
+    )
     .join('')
 }

@@ -4,13 +4,16 @@ import { printableLines } from '../../shared/base/printable.ts'
 import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
 import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 
+const IF_UNREACHABLE = 'See whether DMQ runs there, or name the REST address of a metadata node with -b'
+
 /**
  * Returns an error in the shape of the REST contract. Beside the codes of its table there are UNREACHABLE (no node answered),
  * USAGE (the command line is wrong) and FAILED (this process cannot go on: a file, a folder).
  */
 export function failureOf(error: unknown): ErrorView {
   if (error instanceof RequestFailed) {
-    const { code, message, details } = error
+    const { code, details } = error
+    const message = code === 'UNREACHABLE' ? `${error.message}. ${IF_UNREACHABLE}` : error.message
     return { code, message, ...(details === undefined ? {} : { details }) }
   }
   if (error instanceof CommanderError) return { code: 'USAGE', message: usageText(error) }

@@ -30,7 +30,15 @@ export function stepsSince(
   const complete = first + CHANGES_MAX >= history.entries.length
   const last = complete ? Number.POSITIVE_INFINITY : entries.at(-1)!.version
   const steps = [
-    ...entries.map(({ time, text, version }): Step => ({ time, kind: 'CHANGE', text, version })),
+    ...entries.map(
+      ({ time, text, version, statuses }): Step => ({
+        time,
+        kind: 'CHANGE',
+        text,
+        version,
+        ...(statuses.length > 0 && { statuses: [...statuses] }),
+      }),
+    ),
     ...storage.flatMap(times => appliedSteps(times, new Set(entries.map(({ version }) => version)))),
     ...elections
       .filter(({ electedAt, version }) => electedAt >= since && version <= last)

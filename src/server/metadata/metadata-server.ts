@@ -72,6 +72,7 @@ import { OwnAddressWatch } from './own-address.ts'
 import { raftOptions } from './raft-options.ts'
 import { RaftStreams } from './raft-streams.ts'
 import { outsideFault, type ReadinessFacts, readiness } from './readiness.ts'
+import { keepStandings } from './saved-standings.ts'
 import { unfitDisk } from './unfit-disk.ts'
 import { VoterSinceStart } from './voter-since-start.ts'
 
@@ -223,8 +224,11 @@ export async function startMetadataServer(
   )
   listeners.push(() => oldQueues.look())
   const logRetention = retentionLogger(log, clock)
-  lookout.survey.onRound = ({ groups }) =>
+  const saveStandings = keepStandings(world.disk, folder, lookout.survey.losses)
+  lookout.survey.onRound = ({ groups }) => {
+    saveStandings()
     logRetention(context.controller.dutiesOrNull === null ? [] : groups)
+  }
 
   const facts: ReadinessFacts = {
     consensus,

@@ -206,12 +206,17 @@ async function checkPorts(
 ): Promise<void> {
   const taken: number[] = []
   const kafka = storage.map((_, i) => ({ port: kafkaPort + i }))
-  for (const { port } of [...metadata, ...storage, ...kafka])
-    if (!(await isFree(port, host))) taken.push(port)
+  const ports = [...metadata, ...storage, ...kafka].map(({ port }) => port)
+  const twice = ports.find((port, i) => ports.indexOf(port) < i)
+  if (twice !== undefined)
+    throw new FatalError(
+      `port ${twice} would be used twice: each further node takes the next port. Choose --metadata-port, --storage-port and --kafka-port further apart.`,
+    )
+  for (const port of ports) if (!(await isFree(port, host))) taken.push(port)
   if (taken.length === 0) return
-  const ports = taken.length === 1 ? `port ${taken[0]} is` : `ports ${taken.join(', ')} are`
+  const which = taken.length === 1 ? `port ${taken[0]} is` : `ports ${taken.join(', ')} are`
   throw new FatalError(
-    `${ports} in use by another process. Stop it, or choose others with --metadata-port, --storage-port and --kafka-port.`,
+    `${which} in use by another process. Stop it, or choose others with --metadata-port, --storage-port and --kafka-port.`,
   )
 }
 

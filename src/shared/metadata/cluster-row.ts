@@ -30,8 +30,15 @@ export type ClusterRow = {
   readonly deletions?: readonly Deletion[]
 }
 
-/** Request to even out the load. It holds until the load is even. */
-export type Rebalance = { readonly since: number }
+/** Request to even out the load. Without a plan it holds until the load is even. */
+export type Rebalance = { readonly since: number; readonly plan?: StoredPlan }
+
+/** The moves that were shown to an operator. `isWhole` false: further ones are planned when these are done. */
+export type StoredPlan = {
+  readonly moves: readonly (readonly [topicId: string, partition: number, from: Brokers, to: Brokers])[]
+  readonly isWhole: boolean
+}
+type Brokers = readonly number[]
 
 export const FIRST_CLUSTER: ClusterRow = { features: FIRST_LEVELS, rebalance: null }
 
@@ -57,7 +64,7 @@ export function clusterRowOf({
 }: ClusterRow): ClusterRow {
   return {
     features,
-    rebalance: rebalance === null ? null : { since: rebalance.since },
+    rebalance: rebalance && { since: rebalance.since, ...(rebalance.plan && { plan: rebalance.plan }) },
     ...(movesMax === undefined ? {} : { movesMax }),
     ...(moveBytesPerSecond === undefined ? {} : { moveBytesPerSecond }),
     ...(nextProducerId === undefined ? {} : { nextProducerId }),

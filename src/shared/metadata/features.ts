@@ -112,6 +112,7 @@ export const QUEUES_KNOW_THEIR_DATABASE = 22
 export const CRON_HAS_SECONDS = 22
 export const QUEUES_SUBSCRIBE = 22
 export const DEAD_JOBS_ARE_ROWS = 22
+export const REBALANCES_KEEP_THEIR_PLAN = 22
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

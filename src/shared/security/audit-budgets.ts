@@ -10,19 +10,23 @@ const FAILED_LOGINS_MAX = { ofAnAddress: 20, inAll: 1_000 } as const
 const REMEMBERED_MAX = 100_000
 
 /** The events of one user and type, or the failed logins of one address, in this window. */
-type Budget = { readonly who: AuditFacts; left: number; beyond: number }
+type Budget = { readonly who: AuditFacts; left: number; readonly beyond: Counted }
+/** The times are those of the first and the last that were counted, in epoch milliseconds. */
+type Counted = { count: number; firstAt: number; lastAt: number }
+/** `time`: of the last event that it stands for. `since`: of the first. */
+export type Summary = AuditFacts & { readonly count: number; readonly time: string; readonly since: string }
 
 /** Lets the first of equal events pass, and counts the others. At the end of each minute, the counts become events of their own. */
 export class AuditBudgets {
   readonly #clock: SecurityClock
-  readonly #summarize: (facts: AuditFacts & { readonly count: number }) => void
-  #repeats = new Map<string, { readonly facts: AuditFacts; count: number }>()
+  readonly #summarize: (summary: Summary) => void
+  #repeats = new Map<string, { readonly facts: AuditFacts; readonly counted: Counted }>()
   #budgets = new Map<string, Budget>()
   #failedLogins = 0
   #endsAt = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | null = null
 
-  constructor(clock: SecurityClock, summarize: (facts: AuditFacts & { readonly count: number }) => void) {
+  constructor(clock: SecurityClock, summarize: (summary: Summary) => void) {
     this.#clock = clock
     this.#summarize = summarize
   }
@@ -37,15 +41,16 @@ export class AuditBudgets {
     const repeat = this.#repeats.get(key)
     const budget = repeat === undefined ? this.#budgetOf(facts) : null
     if (budget === null || budget.left === 0) {
-      if (budget === null) repeat!.count += 1
-      else budget.beyond += 1
+      const counted = budget?.beyond ?? repeat!.counted
+      counted.lastAt = this.#clock.epoch()
+      if (counted.count++ === 0) counted.firstAt = counted.lastAt
       this.#endWindowInTime()
       return false
     }
 
     budget.left -= 1
     if (facts.type === 'loginFailed') this.#failedLogins += 1
-    if (this.#repeats.size < REMEMBERED_MAX) this.#repeats.set(key, { facts, count: 0 })
+    if (this.#repeats.size < REMEMBERED_MAX) this.#repeats.set(key, { facts, counted: noneCounted() })
     return true
   }
 
@@ -68,7 +73,7 @@ export class AuditBudgets {
           : isDone
             ? Number.POSITIVE_INFINITY
             : OF_A_USER_MAX,
-      beyond: 0,
+      beyond: noneCounted(),
     }
     this.#budgets.set(key, budget)
     return budget
@@ -88,9 +93,22 @@ export class AuditBudgets {
     this.#budgets = new Map()
     this.#failedLogins = 0
     this.#endsAt = Number.NEGATIVE_INFINITY
-    for (const { facts, count } of repeats.values()) if (count > 0) this.#summarize({ ...facts, count })
+    for (const { facts, counted } of repeats.values()) this.#tell(facts, counted)
     for (const { who, beyond } of budgets.values())
-      if (beyond > 0)
-        this.#summarize({ ...who, count: beyond, detail: 'further events of this minute, beyond the budget' })
+      this.#tell({ ...who, detail: 'further events of this minute, beyond the budget' }, beyond)
   }
+
+  #tell(facts: AuditFacts, { count, firstAt, lastAt }: Counted): void {
+    if (count === 0) return
+    this.#summarize({
+      ...facts,
+      count,
+      time: new Date(lastAt).toISOString(),
+      since: new Date(firstAt).toISOString(),
+    })
+  }
+}
+
+function noneCounted(): Counted {
+  return { count: 0, firstAt: 0, lastAt: 0 }
 }

@@ -43,12 +43,13 @@ export type AuditFacts = {
   readonly detail?: string
 }
 
-/** `id`: the same if an event is stored twice. `count`: it stands for so many, which have no events of their own. */
+/** `id`: the same if an event is stored twice. `count`: it stands for so many, which have no events of their own, from `since` up to `time`. */
 export type AuditEvent = AuditFacts & {
   readonly id: string
   readonly time: string
   readonly node: string
   readonly count?: number
+  readonly since?: string
 }
 
 /** One of the things that a request changes. */

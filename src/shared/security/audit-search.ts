@@ -14,7 +14,11 @@ export type AuditSearch = {
  * Returns the searches that together find the events of a filter. A topic or a group takes a second one, for the ACLs whose
  * pattern covers its name: `where` has neither "or" nor prefixes.
  */
-export function searchesOf({ user, topic, group, address, credential, type }: AuditFilter): AuditSearch[] {
+export function searchesOf(filter: AuditFilter): AuditSearch[] {
+  const { user, topic, group, address, credential, type } = filter
+  // An event is about one resource, so both together mean the events of either.
+  if (topic && group)
+    return [...searchesOf({ ...filter, group: '' }), ...searchesOf({ ...filter, topic: '' })]
   const principal = user && (/^(User|Node):/.test(user) ? user : `User:${user}`)
   const common = comparisons({ principal, address, credential, type })
   const named = [
@@ -22,7 +26,7 @@ export function searchesOf({ user, topic, group, address, credential, type }: Au
     ...(group ? comparisons({ resourceType: 'GROUP', resourceName: group }) : []),
   ]
   const byName = { where: [...common, ...named].join(' and ') || undefined, keeps: () => true }
-  const name = topic && group ? undefined : topic || group
+  const name = topic || group
   if (!name || (type && type !== 'change')) return [byName]
   const byPattern: AuditSearch = {
     where: [...common, named[0], 'patternType exists'].join(' and '),

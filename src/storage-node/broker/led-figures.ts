@@ -46,7 +46,7 @@ export class LedFigures {
       const count = held.hasLog ? await this.#count(held) : 0
       records = records === null || count === null ? null : records + count
       bytes += held.bytes
-      const time = held.newestTime ?? -1
+      const time = held.newestTime === null ? -1 : lastWriteOf(held, held.newestTime)
       if (time <= LAST_TIME) newest = Math.max(newest, time)
     }
     const written = this.#written.get(topicId) ?? 0
@@ -79,4 +79,9 @@ export class LedFigures {
     if (this.#seen.get(held) === noted) this.#seen.set(held, { ...noted, records })
     return records
   }
+}
+
+/** Returns when the last record has come. A producer may have given it any timestamp, so that counts only where its arrival is not known. */
+export function lastWriteOf(held: Pick<LocalPartition, 'end' | 'arrivalOf'>, timestamp: number): number {
+  return Math.round(held.arrivalOf(held.end - 1) ?? timestamp)
 }

@@ -61,7 +61,7 @@ async function rangesBefore({ client, topic, partitions, from }: Search): Promis
   return whole.map((range, i) => ({ ...range, end: places?.[i]?.start ?? range.end }))
 }
 
-function stateOf(state: ReadingLine['state'], { read, next, backTo }: NewestFirst): ReadingLine {
+function stateOf(state: ReadingLine['state'], { passed: read, next, backTo }: NewestFirst): ReadingLine {
   const places = Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(',')
   return { state, read, next: places, ...(backTo === null ? {} : { backTo }) }
 }

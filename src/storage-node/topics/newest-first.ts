@@ -10,6 +10,12 @@ const STEP_OFFSETS_MAX = 50_000
 /** Memory for what is found and not given out yet. Each partition may keep one record beyond its share. */
 const FOUND_BYTES = 16 * 1024 * 1024
 
+/** A record counts as no older than so many before it. Or one with an old timestamp would hide those of its partition. */
+const LOOK_BEHIND = 4
+
+/** `time`: by which it is sorted. `later`: the records of its partition behind it that this search has passed. */
+type Found = { readonly record: TopicRecord; readonly time: number; readonly later: number }
+
 type Lane = {
   readonly partition: number
   readonly first: number
@@ -18,7 +24,9 @@ type Lane = {
   /** Time of the record at the edge; nothing that is still to be found is taken for newer. */
   edgeTime: number
   /** The newest last. */
-  found: TopicRecord[]
+  found: Found[]
+  /** The records from the edge on. */
+  passed: number
 }
 
 export type NewestFirstParts = {
@@ -45,6 +53,7 @@ export class NewestFirst {
       edge: end,
       edgeTime,
       found: [],
+      passed: 0,
     }))
     this.#parts = parts
     this.#step = Math.ceil((2 * Math.min(wanted, 100)) / ranges.length)
@@ -53,8 +62,16 @@ export class NewestFirst {
   /** By partition, the offset before which reading goes on. */
   get next(): Map<number, number> {
     return new Map(
-      this.#lanes.map(({ partition, edge, found }) => [partition, (found.at(-1)?.offset ?? edge - 1) + 1]),
+      this.#lanes.map(({ partition, edge, found }) => [
+        partition,
+        (found.at(-1)?.record.offset ?? edge - 1) + 1,
+      ]),
     )
+  }
+
+  /** The records from {@link next} on. It has looked at more, which a search that goes on reads again. */
+  get passed(): number {
+    return this.#lanes.reduce((sum, { found, passed }) => sum + (found.at(-1)?.later ?? passed), 0)
   }
 
   /** All that is newer than this time was looked at; null: not known yet, or there is nothing older. */
@@ -77,26 +94,23 @@ export class NewestFirst {
   /** Returns the newest record that is left. Null: {@link stepBack} must come first, or all is read. */
   take(): TopicRecord | null {
     const newest = this.#newest
-    const time = newest?.found.at(-1)?.timestamp ?? 0
+    const time = newest?.found.at(-1)?.time ?? 0
     return newest === undefined || this.#open.some(({ edgeTime }) => edgeTime > time)
       ? null
-      : newest.found.pop()!
+      : newest.found.pop()!.record
   }
 
   get #newest(): Lane | undefined {
     let best: Lane | undefined
     for (const lane of this.#lanes)
-      if (
-        lane.found.length > 0 &&
-        (best === undefined || lane.found.at(-1)!.timestamp > best.found.at(-1)!.timestamp)
-      )
+      if (lane.found.length > 0 && (best === undefined || lane.found.at(-1)!.time > best.found.at(-1)!.time))
         best = lane
     return best
   }
 
   /** Reads further back where something newer than all that is found may lie. Yields while it works. */
   async *stepBack(): AsyncGenerator<[]> {
-    const time = this.#newest?.found.at(-1)?.timestamp ?? Number.NEGATIVE_INFINITY
+    const time = this.#newest?.found.at(-1)?.time ?? Number.NEGATIVE_INFINITY
     const lanes = this.#open.filter(({ edgeTime }) => edgeTime > time)
     const steps = new Map(lanes.map(lane => [lane.partition, this.#begin(lane)]))
     const share = FOUND_BYTES / this.#lanes.length
@@ -104,25 +118,31 @@ export class NewestFirst {
     for await (const chunk of this.#parts.readerOf([...steps.values()]).read()) {
       for (const record of chunk) {
         const step = steps.get(record.partition)!
+        step.recent = [...step.recent.slice(-LOOK_BEHIND), record.timestamp]
+        if (record.offset < step.edge) continue
+        const time = Math.max(...step.recent)
         this.read += 1
         this.bytes += contentBytes(record)
-        step.time ??= record.timestamp
+        step.count += 1
+        step.time ??= time
         if (!this.#parts.isWanted(record)) continue
-        step.found.push(copyOf(record))
+        step.found.push({ record: copyOf(record), time, later: -step.count })
         step.bytes += sizeOf(record)
         // The oldest give way, and are read again when it is their turn.
         while (step.bytes > share && step.found.length - step.dropped > 1) {
-          step.bytes -= sizeOf(step.found[step.dropped]!)
+          step.bytes -= sizeOf(step.found[step.dropped]!.record)
           delete step.found[step.dropped++]
         }
       }
       yield []
     }
     for (const lane of lanes) {
-      const { start, time, found, dropped } = steps.get(lane.partition)!
-      lane.found = found.slice(dropped)
-      lane.edge = dropped > 0 ? lane.found[0]!.offset : start
-      lane.edgeTime = dropped > 0 ? lane.found[0]!.timestamp : (time ?? lane.edgeTime)
+      const { edge, time, found, dropped, count } = steps.get(lane.partition)!
+      lane.found = found.slice(dropped).map(one => ({ ...one, later: lane.passed + count + one.later }))
+      const oldest = dropped > 0 ? lane.found[0] : undefined
+      lane.edge = oldest?.record.offset ?? edge
+      lane.edgeTime = oldest?.time ?? time ?? lane.edgeTime
+      lane.passed = oldest === undefined ? lane.passed + count : oldest.later + 1
     }
     const growth = Math.min(8, STEP_BYTES / (this.bytes - bytesBefore + 1))
     // Offsets without records, as compaction leaves them, cost nothing.
@@ -130,12 +150,17 @@ export class NewestFirst {
     this.#step = Math.ceil(Math.min(this.#step * growth, most))
   }
 
-  #begin({ partition, first, edge }: Lane) {
-    const range = { partition, start: Math.max(first, edge - this.#step), end: edge }
+  #begin({ partition, first, edge: end }: Lane) {
+    const edge = Math.max(first, end - this.#step)
     return {
-      ...range,
+      partition,
+      start: Math.max(first, edge - LOOK_BEHIND),
+      edge,
+      end,
+      recent: [] as number[],
+      count: 0,
       time: undefined as number | undefined,
-      found: [] as TopicRecord[],
+      found: [] as Found[],
       bytes: 0,
       dropped: 0,
     }

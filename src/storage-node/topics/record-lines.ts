@@ -61,14 +61,14 @@ function beginningOf(bytes: Buffer | null, bytesMax: number): Buffer | null {
 /** A record that is to be written, and the partition that its line names. */
 export type AddressedRecord = NewRecord & { readonly partition?: number | undefined }
 
-export function recordOf(line: NewRecordLine): AddressedRecord {
+export function recordOf(line: NewRecordLine, partitions?: number): AddressedRecord {
   const { key = null, value = null, headers = [], partition, offset, timestamp } = line
   return {
     key: bytesOf(key),
     value: bytesOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: bytesOf(value) })),
-    // A line with an offset was read from a topic. Its partition is where the record lay there, and does not count here.
-    partition: offset === undefined ? partition : undefined,
+    // A line with an offset was read from a topic. With another number of partitions, later records of its key would go elsewhere.
+    partition: offset === undefined || (line.partitions ?? 0) === partitions ? partition : undefined,
     timestamp,
   }
 }

@@ -110,9 +110,14 @@ export class RecordSearch {
     return {
       state,
       read: this.#read,
-      ...(state === 'reading' && topicId !== undefined && { topicId }),
+      ...(state === 'reading' &&
+        topicId !== undefined && { topicId, partitions: this.#partitionsOf(topicId) }),
       next: Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(','),
     }
+  }
+
+  #partitionsOf(topicId: string): number {
+    return this.#search.client.broker.clusterView.image.topicById(topicId)?.rows.length ?? 0
   }
 
   async *#chunks(): AsyncGenerator<readonly TopicRecord[]> {

@@ -80,7 +80,7 @@ function place(
   if (line === null) return null
   if (typeof line === 'string') return invalid(line)
 
-  const record = recordOf(line)
+  const record = recordOf(line, partitions)
   const { key, partition = key === null ? turn % partitions : partitionOfKey(key, partitions) } = record
   if (partition >= partitions)
     return invalid(`there is no partition ${partition}: the topic has ${partitions}, from 0 on`)

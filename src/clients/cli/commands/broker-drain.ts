@@ -7,6 +7,7 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import type { DrainProgressSchema } from '../../../shared/protocol/rest/move-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { drainStateText, neededText } from '../../../shared/protocol/rest/texts/drain-text.ts'
 import { wholeNumber } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
 import { Countdown, remainingText } from '../countdown.ts'
@@ -41,7 +42,7 @@ export function brokerDrain(group: Command): void {
     clusterOptions(group.command(name))
       .argument('<id>', 'broker id', wholeNumber)
       .description(what)
-      .option('--wait', 'wait until it is done, and show its progress')
+      .option('--wait', 'wait until it is done and the other replicas are in sync, and show its progress')
       .option('--status', 'only show its progress')
       .addHelpText('after', `\nExamples:\n  dmq broker ${name} 102 --wait\n  dmq broker ${name} 102 --status`)
       .action(
@@ -115,7 +116,7 @@ async function untilDone(look: () => Promise<Progress>, first: Progress): Promis
   let progress = first
   let told = ''
 
-  while (!progress.done && progress.mode !== null) {
+  while (progress.mode !== null && (!progress.done || awaitsReplicas(progress))) {
     const remainingMs = countdown.remainingMs(progress.bytesLeft ?? 0, performance.now())
     const text = waitText({ ...progress, remainingMs })
     if (text !== told) process.stderr.write(process.stderr.isTTY ? `\r${text} \x1b[K` : `${text}\n`)
@@ -129,6 +130,11 @@ async function untilDone(look: () => Promise<Progress>, first: Progress): Promis
   return progress
 }
 
+/** Scripts stop the broker next. To wait does not help the partitions that always need it. */
+function awaitsReplicas({ neededBy }: Progress): boolean {
+  return neededBy !== undefined && neededBy.count > neededBy.always
+}
+
 /**
  * Keeps `bytesLeft` from rising between two polls. It could rise, because a finished copy is counted again until the
  * broker's next heartbeat reports fewer bytes.
@@ -140,7 +146,8 @@ function withoutRise({ bytesLeft }: Progress, now: Progress): Progress {
 }
 
 /** Shows the reason of the first partition that is left, so that users see when something is stuck. */
-function waitText({ mode, leaders, replicas, left, ...copying }: Progress): string {
+function waitText({ mode, done, neededBy, leaders, replicas, left, ...copying }: Progress): string {
+  if (done) return `waiting for other replicas: ${neededText(neededBy!)}`
   const counted = mode === 'DRAIN' ? leaders : replicas
   const total = Math.max(counted.atStart, counted.left)
   const [first] = left
@@ -163,6 +170,8 @@ export function progressText({
   mode,
   since,
   done,
+  state,
+  neededBy,
   leaders,
   replicas,
   left,
@@ -173,13 +182,14 @@ export function progressText({
   const toCopy = copyText(copying)
   const head = sheet([
     ['broker', `${brokerId}, ${status}`],
-    [mode === 'DRAIN' ? 'drained' : 'decommissioned', `since ${timeText(since)}${done ? ': done' : ''}`],
+    ['state', `${drainStateText(mode, state ?? (done ? 'DONE' : 'UNDER_WAY'))}; begun ${timeText(since)}`],
     ['leads', `${leaders.left} of ${counted(leaders.atStart, 'partition')}`],
     [
       'holds',
       `${replicas.left} of ${counted(replicas.atStart, 'replica')}${toCopy === null ? '' : `; ${toCopy}`}`,
     ],
   ])
+  if (state === 'NEEDED') return `${head}\n\nDo not stop it: ${neededText(neededBy!)}`
   if (left.length === 0) return mode === 'DECOMMISSION' ? `${head}\n\n${removeText(brokerId, status)}` : head
 
   const reasons = [...Map.groupBy(left, ({ why }) => why)].slice(0, SHOWN_MAX)

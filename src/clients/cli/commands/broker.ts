@@ -88,10 +88,11 @@ function whyText(view: BrokerView): string {
 
 /** Shows how far a drain is, by what still has to leave the broker. */
 function drainText({ drain, leaders, replicas }: BrokerView): string {
-  const { mode, ...atStart } = drain!
+  const { mode, state, ...atStart } = drain!
   const [left, what, of] =
     mode === 'DRAIN' ? [leaders, 'leadership', atStart.leaders] : [replicas, 'replica', atStart.replicas]
-  return left === 0 ? 'done' : `${counted(left, what)} left of ${Math.max(left, of)}`
+  if (left === 0) return state === 'NEEDED' ? 'done, but still needed' : 'done'
+  return `${state === 'STUCK' ? 'stuck, ' : ''}${counted(left, what)} left of ${Math.max(left, of)}`
 }
 
 function describeText(view: BrokerView): string {

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import { commandLine } from '../../../shared/base/command-line.ts'
+import { positionText } from '../../../shared/base/position-text.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -133,7 +134,10 @@ function warnOfBatch({ partition, offset, unreadable }: RecordLine): void {
 function showValue({ partition, offset, value, decoded, unreadable }: RecordLine): void {
   if (unreadable !== undefined) return
   if (decoded?.value !== undefined && 'error' in decoded.value)
-    printText(printable(`dmq: ${partition}/${offset} is not decoded: ${decoded.value.error}`), process.stderr)
+    printText(
+      printable(`dmq: ${positionText({ partition, offset })} is not decoded: ${decoded.value.error}`),
+      process.stderr,
+    )
   const { stdout } = process
   if (stdout.isTTY) stdout.write(`${printable(textOf(value, decoded?.value))}\n`)
   else if (decoded?.value !== undefined && 'json' in decoded.value)
@@ -150,7 +154,7 @@ function showRecord(record: RecordLine): void {
       : `(nobody can read this batch: ${unreadable})`
   const columns = [
     timeText(timestamp),
-    `${partition}/${offset}`,
+    positionText({ partition, offset }),
     explained(key, decoded?.key),
     content,
     named,

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { PHASES_OF, STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { hiddenJobsText } from '../../../shared/protocol/rest/texts/hidden-jobs.ts'
 import { wholeNumber } from '../arguments.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'
 import { foundJobsText } from '../queues/job-texts.ts'
@@ -48,7 +49,8 @@ async function listJobs(session: Session, groupId: string, flags: ListFlags): Pr
   const page = await searchPage(session, groupId, { ...filterIn(flags), state, after, limit })
   session.print(page, () => foundJobsText(page.jobs))
   if (!page.isComplete)
-    session.note('JOBS_MISSING', 'a partition has no leader, so some of its jobs are missing')
+    session.note('JOBS_MISSING', 'the queue is being migrated, so some of its jobs are missing')
+  if (page.hiddenStates) session.note('JOBS_HIDDEN', hiddenJobsText(groupId))
   if (page.next !== null) session.note('MORE_JOBS', `there may be more; see them with --after ${page.next}`)
 }
 

@@ -7,7 +7,13 @@ import {
   type SetKeyBody,
 } from '../../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { keySettingsText, keyStopText, NO_KEYS } from '../../../shared/protocol/rest/texts/key-text.ts'
+import {
+  KEY_SETTING_FLAGS,
+  KEY_SETTINGS,
+  keySettingsText,
+  keyStopText,
+  NO_KEYS,
+} from '../../../shared/protocol/rest/texts/key-text.ts'
 import { keyInRequest } from '../../queue-library/key-in-request.ts'
 import { wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
@@ -85,10 +91,17 @@ export function keyCommands(group: Command): void {
     )
     .option('--rate <jobs/time>', "in the place of the queue's --rate-per-key; '': no limit")
     .option('--max-jobs <n>', "in the place of the queue's --max-jobs-per-key; 0: no limit", wholeNumber)
-    .option('--reset', 'drop its earlier weight and limits')
+    .addOption(
+      new Option('--reset [settings...]', 'drop its earlier weight and limits, or only these').choices(
+        Object.values(KEY_SETTING_FLAGS),
+      ),
+    )
     .action(
       onQueue<SetFlags>(async ({ client, print }, groupId, flags, command) => {
-        const { key, weight, maxRunning, rate, maxJobs, reset: resets } = flags
+        const { key, weight, maxRunning, rate, maxJobs, reset } = flags
+        const resets = Array.isArray(reset)
+          ? KEY_SETTINGS.filter(name => reset.includes(KEY_SETTING_FLAGS[name]))
+          : reset
         const changes = {
           isPaused: flags.resume ? false : flags.pause,
           weight,

@@ -9,7 +9,7 @@ import { UNCHANGED } from '../queues/queue-texts.ts'
 
 type ReplayFlags = Pick<ReplayBody, 'from' | 'to'> & { readonly yes?: boolean }
 
-const PLACES = 'a time ago such as 2h, a time in ISO 8601, or offsets by partition such as 0=17,1=5'
+const PLACES = 'a time ago such as 2h, a time in ISO 8601, or offsets by partition such as 0:17,1:5'
 
 export function replay(group: Command): void {
   queueCommand(
@@ -18,7 +18,7 @@ export function replay(group: Command): void {
     'make new jobs of events that a queue has read before, with --yes. No other queue runs them',
     'search --from 2h --yes',
     'search --from 2026-12-24T18:00:00Z --to 2026-12-24T19:00:00Z --yes',
-    'search --from 0=17 --to 0=18 --yes',
+    'search --from 0:17 --to 0:18 --yes',
   )
     .requiredOption('--from <place>', `the first event: earliest, ${PLACES}`, placeIn)
     .option('--to <place>', 'the first event that is left out (default: the first that is unread)', placeIn)
@@ -37,8 +37,8 @@ export function replay(group: Command): void {
 }
 
 function placeIn(text: string): ReplayBody['from'] {
-  if (!text.includes('=')) return text
-  const pairs = text.split(',').map(pair => /^\s*(\d{1,7})\s*=\s*(\d{1,15})\s*$/.exec(pair))
+  if (!/^\s*\d+\s*[:=]/.test(text)) return text
+  const pairs = text.split(',').map(pair => /^\s*(\d{1,7})\s*[:=]\s*(\d{1,15})\s*$/.exec(pair))
   if (pairs.includes(null)) throw new InvalidArgumentError(`Expected ${PLACES}.`)
   return Object.fromEntries(pairs.map(pair => [Number(pair![1]), Number(pair![2])]))
 }

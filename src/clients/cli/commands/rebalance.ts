@@ -52,13 +52,13 @@ async function tellState({ client, print }: Session, stop: boolean): Promise<voi
   print(state, () => stateText(state))
 }
 
-function stateText({ state, since, moving, outlivesController }: State): string {
+function stateText({ state, since, moving, waiting = 0, outlivesController }: State): string {
   const moves = `${counted(moving, 'partition')} being moved`
   if (state === 'NONE') return 'no rebalance is under way'
   if (state === 'INTERRUPTED')
     return `no rebalance is under way; ${moves} by the last one. dmq rebalance goes on with it`
   const ends = outlivesController ? '' : '; it ends with this controller (dmq features upgrade changes that)'
-  return `under way since ${timeText(since!)}, ${moves}${ends}`
+  return `under way since ${timeText(since!)}, ${moves}${waiting > 0 ? `, ${waiting} to follow` : ''}${ends}`
 }
 
 function planText({ started, complete, copies, moves }: Plan): string {
@@ -72,7 +72,7 @@ function planText({ started, complete, copies, moves }: Plan): string {
       to.join(','),
       reason,
     ])
-  const more = moves.length > rows.length ? `\nand ${moves.length - rows.length} more` : ''
+  const more = moves.length > rows.length ? `\nand ${moves.length - rows.length} more; --json has all` : ''
 
   const rest = complete ? '' : '; more follow when these are done'
   const state = started ? 'begun; dmq reassign list shows how far it is' : 'a plan: nothing was changed'

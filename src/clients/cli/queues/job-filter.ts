@@ -17,6 +17,7 @@ export function filterOptions(command: Command, jobs: 'jobs' | 'dead jobs'): Com
       notEmpty,
     )
     .option('--reason <text>', `only ${jobs} with this text in the reason of their last failure`, notEmpty)
+    .option('--reason-group <row>', `only the ${jobs} that --by-reason counts in this row`, notEmpty)
     .option('--where <condition>', `only ${jobs} whose value matches, such as 'customer = "c-7"'`, notEmpty)
 }
 
@@ -28,8 +29,15 @@ function notEmpty(text: string): string {
 }
 
 /** Undefined: it takes all. */
-export function filterIn({ jobName, key, reason, search, where }: DeadFilter): DeadFilter | undefined {
-  const given = Object.entries({ jobName, ...keyInRequest(key), reason, search, where }).filter(
+export function filterIn({
+  jobName,
+  key,
+  reason,
+  reasonGroup,
+  search,
+  where,
+}: DeadFilter): DeadFilter | undefined {
+  const given = Object.entries({ jobName, ...keyInRequest(key), reason, reasonGroup, search, where }).filter(
     ([, text]) => text !== undefined,
   )
   return given.length === 0 ? undefined : Object.fromEntries(given)

@@ -1,12 +1,14 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { ERRORS, messageOf } from '../../../shared/base/errors.ts'
 import { HttpClient } from '../../../shared/io/http-client.ts'
+import { ReadPosition } from '../../../shared/protocol/rest/client/read-position.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { lineIn } from '../../../shared/protocol/rest/lines.ts'
-import type { RecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { NewRecordLine, RecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
 import { requestOf, targetOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { undecodedText } from '../../../shared/protocol/rest/texts/undecoded-text.ts'
 import type { Session } from '../session.ts'
 import { textLines } from '../text-lines.ts'
 import { StorageNodes } from './storage-nodes.ts'
@@ -32,9 +34,7 @@ export class RecordStream {
   readonly #topic: string
   readonly #query: RecordQuery
   readonly #http: HttpClient
-  /** The offset from which reading goes on, by partition. Empty: no node has said yet where it begins. */
-  readonly #next = new Map<number, number>()
-  #topicId: string | undefined
+  readonly #position = new ReadPosition()
   #found = 0
   #hasNotedUndecoded = false
   #heardAt = performance.now()
@@ -71,14 +71,13 @@ export class RecordStream {
         const line = lineIn(routes.readRecords, text)
         if ('error' in line) return new RequestFailed(line.error.code, line.error.message)
 
-        if ('topicId' in line && !this.#isSameTopic(line.topicId))
+        if (!this.#position.note(line))
           return new RequestFailed('UNKNOWN_TOPIC_ID', `topic ${this.#topic} was deleted while it was read`)
 
         this.#heardAt = performance.now()
         if ('state' in line && line.undecoded !== undefined) this.#noteUndecoded(line.undecoded)
         if ('offset' in line) yield this.#passed(line)
-        else if (line.state === 'reading') this.#goOnFrom(line.next)
-        else {
+        else if (line.state !== 'reading') {
           if (line.unstable !== undefined) this.#noteUnstable(line.unstable)
           return null
         }
@@ -89,17 +88,8 @@ export class RecordStream {
     }
   }
 
-  #isSameTopic(topicId: string | undefined): boolean {
-    this.#topicId ??= topicId
-    return topicId === this.#topicId
-  }
-
   #noteUndecoded(first: string): void {
-    if (!this.#hasNotedUndecoded)
-      this.#session.note(
-        'NOT_DECODED',
-        `this leaves out records that cannot be decoded, and might match. The first is ${first}`,
-      )
+    if (!this.#hasNotedUndecoded) this.#session.note('NOT_DECODED', undecodedText(first))
     this.#hasNotedUndecoded = true
   }
 
@@ -110,20 +100,14 @@ export class RecordStream {
     )
   }
 
-  #passed(record: RecordLine): RecordLine {
+  #passed(record: RecordLine): RecordLine & Pick<NewRecordLine, 'partitions'> {
+    const { partitions } = this.#position
     this.#found += 1
-    this.#next.set(record.partition, record.offset + 1)
-    return record
-  }
-
-  #goOnFrom(next = ''): void {
-    for (const [partition, offset] of next.matchAll(/(\d+):(\d+)/g).map(([, ...pair]) => pair.map(Number)))
-      this.#next.set(partition!, offset!)
+    return { ...record, ...(partitions && { partitions }) }
   }
 
   get #request(): RestRequest {
-    const places = Array.from(this.#next, ([partition, offset]) => `${partition}:${offset}`)
-    const from = places.length === 0 ? this.#query.from : places.join(',')
+    const from = this.#position.from ?? this.#query.from
     const query = { ...this.#query, from, limit: this.#query.limit - this.#found }
     return requestOf(routes.readRecords, { params: { topic: this.#topic }, query })
   }

@@ -1,10 +1,7 @@
 // Shows what a change of configs would delete at once, before it is made.
 
-import { counted } from '../../../shared/base/counted.ts'
 import { FatalError, nullIfRefused } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
-import { sizeText } from '../../../shared/base/size-text.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import {
   brokerNameOf,
   checkClusterConfig,
@@ -19,6 +16,7 @@ import {
 } from '../../../shared/metadata/retention-config.ts'
 import { checkTopicConfig } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { retentionLosses } from '../../../shared/protocol/rest/texts/retention-losses.ts'
 import { allTopics } from '../all-topics.ts'
 import { UNCHANGED } from '../queues/queue-texts.ts'
 import type { Session } from '../session.ts'
@@ -86,41 +84,16 @@ function changed(config: Config, changes: Changes, check: (key: string, value: s
   return Object.fromEntries(next)
 }
 
-async function lossesOf(session: Session, nodes: StorageNodes, topic: Shortened): Promise<string[]> {
-  const { name, olderThanMs, beyondBytes, compacts } = topic
-  const { partitions: logs } = await session.client.call(routes.topicLogs, { params: { name } })
-  const silent = topic.partitions - logs.length
-  const losses =
-    silent > 0 ? [`an unknown number of records in ${counted(silent, 'partition')} without an answer`] : []
-  const records = sum(logs.map(log => log.endOffset - log.startOffset))
-  if (records === 0) return losses
-
-  if (olderThanMs !== null) {
-    const time = Math.max(0, Date.now() - olderThanMs)
-    const old = (await countBefore(session, nodes, name, time)) ?? records
-    if (old > 0) losses.push(`up to ${counted(old, 'record')} from before ${timeText(time)}`)
-  }
-  if (beyondBytes !== null) {
-    const bytes = sum(logs.map(log => Math.max(0, log.bytes + (log.remoteBytes ?? 0) - beyondBytes)))
-    if (bytes > 0) losses.push(`up to ${sizeText(bytes)} of its oldest records`)
-  }
-  if (compacts) losses.push(`all but the newest record of each key, of ${counted(records, 'record')}`)
-  return losses
-}
-
-/** Null: this user may not ask, or the topic deletes nothing so far. */
-async function countBefore(
-  session: Session,
-  nodes: StorageNodes,
-  topic: string,
-  time: number,
-): Promise<number | null> {
-  const query = { before: new Date(time).toISOString(), validateOnly: true }
-  const client = session.client.at(await nodes.next())
-  const plan = await client.call(routes.deleteRecords, { params: { topic }, query }).catch(nullIfRefused)
-  return plan && sum(plan.partitions.map(({ from, to }) => to - from))
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((a, b) => a + b, 0)
+async function lossesOf({ client }: Session, nodes: StorageNodes, topic: Shortened): Promise<string[]> {
+  const { partitions: logs } = await client.call(routes.topicLogs, { params: { name: topic.name } })
+  const params = { topic: topic.name }
+  return retentionLosses({
+    ...topic,
+    logs,
+    planBefore: async query =>
+      client
+        .at(await nodes.next())
+        .call(routes.deleteRecords, { params, query })
+        .catch(nullIfRefused),
+  })
 }

@@ -1,8 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { nullIfRefused } from '../../../shared/base/errors.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
+import { topicsOfQueues } from '../../../shared/protocol/rest/client/topics-of-queues.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Acl, Operation, ResourceType } from '../../../shared/security/acl.ts'
 import { CLUSTER_NAME, EVERY, OPERATIONS, typeText } from '../../../shared/security/acl.ts'
@@ -136,18 +135,14 @@ export function aclsOf(
 }
 
 /** Resolves with the topics of the named queues. One that does not exist yet is taken to get the topic with its name. */
-export async function topicsOfQueuesIn(
+export function topicsOfQueuesIn(
   client: RestClient,
   { work = [], manage = [], deny }: RuleFlags,
 ): Promise<Map<string, string>> {
-  const topics = new Map<string, string>()
   // To deny one queue must not deny the others on its topic.
-  for (const queue of deny ? [] : new Set([...work, ...manage].filter(name => !name.endsWith(EVERY)))) {
-    const params = { name: scheduleNameOf(queue) }
-    const log = await client.call(routes.describeTopic, { params }).catch(nullIfRefused)
-    if (log?.config[QUEUE_TOPIC]) topics.set(queue, log.config[QUEUE_TOPIC])
-  }
-  return topics
+  return topicsOfQueues(deny ? [] : [...work, ...manage], name =>
+    client.call(routes.describeTopic, { params: { name } }).catch(nullIfRefused),
+  )
 }
 
 export function aclsText(acls: readonly Acl[]): string {

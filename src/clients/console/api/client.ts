@@ -53,6 +53,11 @@ export async function send<R extends Route>(
   }
 }
 
+/** The same with the whole answer, and with all that its failure tells. */
+export function ask(request: RestRequest): Promise<RestAnswer> {
+  return exchange(nodeWith({}), request)
+}
+
 /** Resolves when an answer of success begins. Throws {@link RequestFailed}, unless the request is aborted. */
 export async function open(request: RestRequest, signal?: AbortSignal): Promise<Response> {
   const response = await fetched(sentOf(nodeWith({}), request), signal).catch(error => {
@@ -86,7 +91,11 @@ function fetched(
 }
 
 async function answerOf(response: Response): Promise<RestAnswer> {
-  return { status: response.status, headers: {}, body: bodyIn(await response.text()) }
+  return {
+    status: response.status,
+    headers: Object.fromEntries(response.headers),
+    body: bodyIn(await response.text()),
+  }
 }
 
 /** A browser does not tell why a request has failed, so all that has no answer reads alike. */
@@ -130,7 +139,10 @@ export function typedRequest<R extends Route>(
   route: R,
   { query, ...parts }: Omit<Parts<R>, 'query'> & { readonly query: AsTyped<QueryOf<R>> },
 ): RestRequest<R> {
-  const given = Object.entries(query).filter(([, value]) => value != null && value !== '' && value !== false)
+  const given = Object.entries(query).filter(
+    // The empty key is a key.
+    ([name, value]) => value != null && (value !== '' || name === 'key') && value !== false,
+  )
   return requestOf(
     route,
     ...([{ ...parts, query: Object.fromEntries(given) }] as unknown as PartsArgument<R>),

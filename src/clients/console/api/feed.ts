@@ -1,5 +1,6 @@
 import { lineIn } from '../../../shared/protocol/rest/lines.ts'
 import type { Overview, Pulse } from '../../../shared/protocol/rest/overview-schemas.ts'
+import { pulseOf } from '../../../shared/protocol/rest/pulse.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { Store, useStore } from '../state/store.ts'
@@ -18,6 +19,8 @@ export const SILENT_MS = 4_000
 
 /** The last event, and when it came, by this browser's clock. */
 export const pulse = new Store<(Pulse & { readonly cameAt: number }) | null>(null)
+/** True: the node has stopped sending events. */
+export const isSilent = new Store(false)
 /** The time by the node's clock, once a second. */
 export const now = new Store(Date.now())
 
@@ -55,12 +58,13 @@ function begin(): void {
   dueAt = Date.now() + TICK_MS
   if (session.value === 'needed') return
   read(routes.showOverview).then(
-    overview => pulse.value === null && took({ version: overview.version, time: overview.time, overview }, 0),
+    overview => pulse.value === null && took({ ...pulseOf(overview), overview }, 0),
     () => {},
   )
 }
 
 function tick(): void {
+  isSilent.set(Date.now() - (pulse.value?.cameAt ?? Number.POSITIVE_INFINITY) >= SILENT_MS)
   if (Date.now() < dueAt) return
   dueAt = Date.now() + TAKE_OVER_MS
   if (stream !== null) return stream.abort()

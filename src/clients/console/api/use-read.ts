@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { RightsView } from '../../../shared/protocol/rest/overview-schemas.ts'
 import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
@@ -7,45 +7,70 @@ import type { AnswerOf, Route } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { isHeld } from '../state/settings.ts'
 import { apiErrorOf, send } from './client.ts'
-import { pulse } from './feed.ts'
+import { now, pulse } from './feed.ts'
 
 /** What takes long is asked for less often: the pause is this many times its duration. */
 const PAUSE_FACTOR = 3
 
-/** After an error, `data` is what was known last. */
-export type Read<T> = { readonly data: T | null; readonly error: RequestFailed | null }
-/** When to read again: with each event of the node, when the metadata has changed, or never. After an error: with each event. */
-export type Again = 'pulse' | 'version' | 'never'
+/** After an error, `data` is what was known last. `at`: when that was read, by the node's clock. `isCurrent` false: it is of an earlier request. */
+export type Read<T> = {
+  readonly data: T | null
+  readonly error: RequestFailed | null
+  readonly at: number
+  readonly isCurrent: boolean
+}
+/**
+ * When to read again: with each event of the node, when the metadata has changed, when a value has, or never. After an error: with each event.
+ * A page that never reads again shows `AsOf`.
+ */
+export type Again = 'pulse' | 'version' | 'never' | { readonly changeOf: string | number }
 
-/** Reads from the API, and keeps the answer fresh while the tab is seen. Null: nothing is read. Another `round` reads it again. */
+/** Reads from the API, and keeps the answer fresh while the tab is seen. Null: nothing is read. Another `round` reads it again at once. */
 export function useRead<R extends Route>(
   request: RestRequest<R> | null,
   again: Again = 'pulse',
   round?: number,
 ): Read<AnswerOf<R>> {
-  const [state, setState] = useState<Read<AnswerOf<R>>>({ data: null, error: null })
+  const asked = JSON.stringify([request?.path, request?.body])
+  const [state, setState] = useState({ data: null, error: null, at: 0, asked } as Omit<
+    Read<AnswerOf<R>>,
+    'isCurrent'
+  > & { asked: string })
+  const rule = useRef(again)
+  rule.current = again
   useLayoutEffect(() => {
     if (request === null) return
     const left = new AbortController()
     let isBusy = false
     let notBefore = 0
-    let version: number | null | undefined
+    /** What the answer depends on, as it was when that was asked for. Null: the read has failed. */
+    let cause: unknown
+    const causeNow = (): unknown =>
+      typeof rule.current === 'object'
+        ? rule.current.changeOf
+        : rule.current === 'version' && pulse.value?.version
     const load = async (): Promise<void> => {
       const began = Date.now()
       isBusy = true
-      version = pulse.value?.version
+      cause = causeNow()
       try {
-        setState({ data: await send(request, { signal: left.signal }), error: null })
+        setState({ data: await send(request, { signal: left.signal }), error: null, at: now.value, asked })
       } catch (error) {
-        version = null
-        if (!left.signal.aborted) setState(({ data }) => ({ data, error: apiErrorOf(error) }))
+        cause = null
+        // The answer to another request must not stand for this one.
+        if (!left.signal.aborted)
+          setState(old => ({
+            ...old,
+            ...(old.asked !== asked && { data: null }),
+            error: apiErrorOf(error),
+            asked,
+          }))
       }
       isBusy = false
       notBefore = Date.now() + Math.min(PAUSE_FACTOR * (Date.now() - began), 10_000)
     }
     const forget = pulse.listen(() => {
-      const isDue =
-        version === null || again === 'pulse' || (again === 'version' && version !== pulse.value?.version)
+      const isDue = rule.current === 'pulse' || cause !== causeNow()
       if (isDue && !isBusy && Date.now() >= notBefore && !document.hidden && !isHeld.value) void load()
     })
     void load()
@@ -53,8 +78,8 @@ export function useRead<R extends Route>(
       forget()
       left.abort()
     }
-  }, [request?.path, request?.body, again, round])
-  return state
+  }, [asked, round])
+  return { ...state, isCurrent: state.asked === asked }
 }
 
 export function useRights(

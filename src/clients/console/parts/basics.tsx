@@ -4,10 +4,10 @@ import { printable } from '../../../shared/base/printable.ts'
 import type { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { State } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { ROOT } from '../api/client.ts'
-import { now } from '../api/feed.ts'
+import { isSilent, now } from '../api/feed.ts'
 import { zone } from '../state/settings.ts'
 import { useStore } from '../state/store.ts'
-import { span } from '../text/numbers.ts'
+import { count, span } from '../text/numbers.ts'
 import { clockText, dateText } from '../text/times.ts'
 
 export type Parent = { readonly children?: ComponentChildren }
@@ -69,9 +69,10 @@ export function Title({
 }
 
 export function useTitle(name: string): void {
+  const shown = useStore(isSilent) ? 'No answer' : name
   useEffect(() => {
-    document.title = `${printable(name)} · DMQ`
-  }, [name])
+    document.title = `${printable(shown)} · DMQ`
+  }, [shown])
 }
 
 export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }): VNode {
@@ -92,6 +93,39 @@ export function Problem({ error }: { readonly error: RequestFailed | null }): VN
   return (
     <p class="problem" role="alert">
       <code>{error.code}</code> {printable(error.message)}
+    </p>
+  )
+}
+
+/** Makes a sentence of a text that commands print too. */
+export function sentence(text: string): string {
+  return `${text[0]!.toUpperCase()}${printable(text.slice(1))}.`
+}
+
+/** Stands under each list that shows only the first of its items. */
+export function Cut({
+  shown,
+  of,
+  children,
+}: Parent & { readonly shown: number; readonly of: number }): VNode | null {
+  if (of <= shown) return null
+  return (
+    <p class="faint">
+      These are the first {count(shown)} of {count(of)}. {children}
+    </p>
+  )
+}
+
+/** Stands beside what is too dear to be kept current. */
+export function AsOf({ at, again }: { readonly at: number; readonly again: () => void }): VNode {
+  return (
+    <p class="tools faint">
+      <span>
+        As it was <Time at={at} ago />.
+      </span>
+      <button type="button" onClick={again}>
+        Read again
+      </button>
     </p>
   )
 }

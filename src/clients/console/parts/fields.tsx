@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
+import { now } from '../api/feed.ts'
 import { zone } from '../state/settings.ts'
 import { useStore } from '../state/store.ts'
 import { fromPicker, toPicker } from '../text/times.ts'
@@ -18,13 +19,17 @@ export function useFields<Name extends string>(
   ]
 }
 
+/** The browser refuses anything else at its field, before a request is sent. */
+const WHOLE_NUMBER = { pattern: '\\s*\\d+\\s*', title: 'a whole number, in digits' }
+
 export function Field({
   label,
   hint,
   value,
   set,
   kind,
-}: Labelled & { readonly kind?: 'number' | 'password' | 'lines' }): VNode {
+  rows = 4,
+}: Labelled & { readonly kind?: 'number' | 'password' | 'lines'; readonly rows?: number }): VNode {
   const common = {
     value,
     placeholder: hint,
@@ -35,10 +40,10 @@ export function Field({
     // biome-ignore lint/a11y/noLabelWithoutControl: it has one of three
     <label>
       <span>{label}</span>
-      {kind === 'lines' && <textarea rows={4} {...common} />}
+      {kind === 'lines' && <textarea rows={rows} {...common} />}
       {kind === 'password' && <input type="password" autocomplete="current-password" {...common} />}
       {(kind === undefined || kind === 'number') && (
-        <input inputMode={kind && 'numeric'} autocapitalize="off" {...common} />
+        <input inputMode={kind && 'numeric'} autocapitalize="off" {...(kind && WHOLE_NUMBER)} {...common} />
       )}
     </label>
   )
@@ -66,24 +71,48 @@ export function Choice({
   )
 }
 
-/** Its value is a time in UTC. It shows that in the chosen zone. */
-export function TimeField({ value, set }: Bound): VNode {
+/** Its value is a time in UTC, and is empty while that is not complete. It shows the time in the chosen zone. */
+export function TimeField({ value, set, label = 'Time' }: Bound & { readonly label?: string }): VNode {
   const chosen = useStore(zone)
-  const change = (given: string): void => {
-    const time = fromPicker(given, chosen)
-    if (time !== '') set(time)
-  }
+  // The browser owns what is typed: to write a value back would end the part of the date that is half typed.
+  const first = useMemo(() => toPicker(value, chosen), [chosen])
   return (
     <label>
-      <span>Time ({chosen})</span>
+      <span>
+        {label} ({chosen})
+      </span>
       <input
+        key={chosen}
         type="datetime-local"
         step={1}
-        value={toPicker(value, chosen)}
-        onInput={event => change(event.currentTarget.value)}
+        required
+        min="1970-01-02T00:00:00"
+        max="9999-12-30T00:00:00"
+        defaultValue={first}
+        onInput={({ currentTarget }) =>
+          set(currentTarget.validity.valid ? fromPicker(currentTarget.value, chosen) : '')
+        }
       />
     </label>
   )
+}
+
+/** Returns a time for a {@link TimeField} to begin with. */
+export function timeAgo(ms: number): string {
+  return `${new Date(now.value - ms).toISOString().slice(0, 19)}Z`
+}
+
+/** Returns the fields that were changed, trimmed. Only these are saved, so that nothing is undone that somebody else has changed meanwhile. */
+export function changesOf<Name extends string>(
+  before: Readonly<Record<Name, string>>,
+  values: Readonly<Record<Name, string>>,
+): Partial<Record<Name, string>> {
+  const changed = Object.entries<string>(values).filter(
+    ([name, text]) => text.trim() !== before[name as Name],
+  )
+  return Object.fromEntries(changed.map(([name, text]) => [name, text.trim()])) as Partial<
+    Record<Name, string>
+  >
 }
 
 /** Reads lines such as `name=value`. A line without `=` has an empty value. */

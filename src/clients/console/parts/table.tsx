@@ -23,10 +23,19 @@ type Props<Row> = {
   readonly keyOf: (row: Row) => string | number
   /** Rows keep their places while the pointer is over them. */
   readonly isSteady?: boolean
+  /** A click anywhere in a row follows its link. */
+  readonly opens?: boolean
 }
 
 /** The arrow keys go through the elements with `data-row`. */
-export function Table<Row>({ label, columns, rows, keyOf, isSteady = false }: Props<Row>): VNode {
+export function Table<Row>({
+  label,
+  columns,
+  rows,
+  keyOf,
+  isSteady = false,
+  opens = false,
+}: Props<Row>): VNode {
   const body = useRef<HTMLTableSectionElement>(null)
   const places = useRef(new Map<string | number, number>())
   const placeOf = (row: Row): number => places.current.get(keyOf(row)) ?? rows.length
@@ -46,7 +55,7 @@ export function Table<Row>({ label, columns, rows, keyOf, isSteady = false }: Pr
         </thead>
         <tbody ref={body}>
           {shown.map(row => (
-            <tr key={keyOf(row)}>
+            <tr key={keyOf(row)} {...(opens && { class: 'opens', onClick: openRow })}>
               {columns.map(({ title, cell, is }) => (
                 <td key={title} class={is}>
                   {cell(row)}
@@ -58,6 +67,12 @@ export function Table<Row>({ label, columns, rows, keyOf, isSteady = false }: Pr
       </table>
     </section>
   )
+}
+
+function openRow({ currentTarget, target }: MouseEvent): void {
+  const isOwnClick =
+    (target as Element).closest('a, button') !== null || getSelection()?.isCollapsed === false
+  if (!isOwnClick) (currentTarget as Element).querySelector<HTMLElement>('[data-row]')?.click()
 }
 
 function Head({ title, head, is, sort }: Omit<Column<never>, 'cell'>): VNode {

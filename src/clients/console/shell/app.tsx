@@ -1,6 +1,9 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { session } from '../api/session.ts'
+import { useRead } from '../api/use-read.ts'
 import { AccessPage } from '../pages/access/access.tsx'
 import { AuditPage } from '../pages/audit.tsx'
 import { BrokerPage } from '../pages/brokers/broker.tsx'
@@ -40,6 +43,7 @@ export function App(): VNode {
     if (document.querySelector('dialog[open]') === null) main.current?.focus()
     scrollTo(0, 0)
   }, [page])
+  useLayoutEffect(() => document.querySelector<HTMLElement>('.gate input')?.focus(), [caller === 'needed'])
 
   if (caller === 'needed')
     return (
@@ -74,7 +78,8 @@ function Page({
   readonly seesCluster: boolean
 }): VNode {
   if (place === 'topics' && name !== undefined) return <TopicPage topic={name} tab={tab} />
-  if (place === 'topics' || (place === '' && !seesCluster)) return <TopicsPage />
+  if (place === 'topics') return <TopicsPage />
+  if (place === '' && !seesCluster) return <OwnPlace />
   if (place === 'groups') return name === undefined ? <GroupsPage /> : <GroupPage group={name} />
   if (place === 'queues') return name === undefined ? <QueuesPage /> : <QueuePage queue={name} tab={tab} />
   if (place === 'schemas') return name === undefined ? <SubjectsPage /> : <SubjectPage subject={name} />
@@ -97,4 +102,11 @@ function Page({
   if (place === 'quorum') return <QuorumPage />
   if (place === 'timeline') return name === 'replay' ? <ReplayPage /> : <TimelinePage />
   return place === 'access' ? <AccessPage /> : <NowPage />
+}
+
+/** The first page of a user who may not see the cluster. */
+function OwnPlace(): VNode | null {
+  const { data, error } = useRead(requestOf(routes.listQueues), 'version')
+  if (data === null && error === null) return null
+  return data?.queues.length ? <QueuesPage /> : <TopicsPage />
 }

@@ -76,7 +76,11 @@ function Caller(): VNode | null {
         <button type="button" class="quiet" onClick={() => work.start(logOut)}>
           Log out<span class="wide"> {printable(principal.replace(/^User:/, ''))}</span>
         </button>
-        <Problem error={work.error} />
+        {work.error !== null && (
+          <Dialog title="You are still logged in" close={() => work.start(async () => {})}>
+            <Problem error={work.error} />
+          </Dialog>
+        )}
       </>
     )
   if (!hasUsers) return null

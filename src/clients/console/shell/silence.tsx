@@ -19,8 +19,7 @@ export function Silence(): VNode | null {
   const ms = useSilentMs()
   const last = pulse.value
   if (ms === 0 || last === null) return null
-  const others =
-    last.overview?.quorum.members.filter(({ id, url }) => url !== null && id !== last.overview!.nodeId) ?? []
+  const { others = [] } = last
   return (
     <div class="silence">
       <p class="age">No answer for {span(ms)}</p>
@@ -29,7 +28,7 @@ export function Silence(): VNode | null {
       </p>
       <p class="tools">
         {others.map(({ id, url }) => (
-          <a key={id} href={`${location.protocol}//${new URL(url!).host}/console/${location.hash}`}>
+          <a key={id} href={`${location.protocol}//${new URL(url).host}/console/${location.hash}`}>
             Open at node {id}
           </a>
         ))}

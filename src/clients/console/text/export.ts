@@ -2,9 +2,15 @@ import type { Content, RecordLine } from '../../../shared/protocol/rest/record-s
 import { contentToShow } from './content.ts'
 import { dateText } from './times.ts'
 
-/** Lines as `dmq consume --json` prints them. They have every byte, and `dmq produce --json` writes them again. */
-export function jsonLines(records: readonly RecordLine[]): string {
-  return records.map(record => `${JSON.stringify(record)}\n`).join('')
+/**
+ * Lines as `dmq consume --json` prints them, each partition in its order. They have every byte, and `dmq produce --json` writes them again.
+ * `partitions`: of their topic.
+ */
+export function jsonLines(records: readonly RecordLine[], partitions: number): string {
+  return records
+    .toSorted((a, b) => a.partition - b.partition || a.offset - b.offset)
+    .map(record => `${JSON.stringify({ ...record, partitions })}\n`)
+    .join('')
 }
 
 export function csv(records: readonly RecordLine[]): string {

@@ -2,12 +2,13 @@ import { DmqError, remedied } from '../../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { inSteps } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
+import type { StoredPlan } from '../../../shared/metadata/cluster-row.ts'
 import {
   giveUpFault,
   movesAreRedirected,
   type ReplicasChange,
 } from '../../../shared/metadata/commands/alter-replicas.ts'
-import { REBALANCE_IS_KEPT, supports } from '../../../shared/metadata/features.ts'
+import { REBALANCE_IS_KEPT, REBALANCES_KEEP_THEIR_PLAN, supports } from '../../../shared/metadata/features.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
 import { removingReplicas } from '../../../shared/metadata/reassignment.ts'
 import type { ReassignmentCause } from '../../../shared/metadata/replication.ts'
@@ -21,6 +22,7 @@ import type { PlacementView } from '../placement/view.ts'
 import { ownWrite, type Proposer, type Write } from '../proposer.ts'
 import { absence, canComplete } from './can-complete.ts'
 import type { MoveThrottle } from './move-throttle.ts'
+import { addedBy, movesLeftOf, storedPlanOf } from './planned-moves.ts'
 import { changeOf } from './replica-moves.ts'
 import { WaitingMoves } from './waiting-moves.ts'
 
@@ -44,7 +46,7 @@ const TICK_MS = 1_000
 /**
  * Moves that the controller makes by itself, a few at a time: replicas of brokers that stay away are rebuilt elsewhere (and
  * the move is given up when they return in time), brokers that are decommissioned give theirs away, and a rebalance that was
- * asked for goes on until the load is even. Moves that have begun are in the image, so a new controller goes on with them.
+ * asked for is carried out. Moves that have begun are in the image, so a new controller goes on with them.
  * From level 2 of `metadata.version` on, it also goes on with the rebalance as a whole.
  */
 export class AutomaticMoves {
@@ -70,9 +72,11 @@ export class AutomaticMoves {
     this.#timer.cancel()
   }
 
-  /** Begins to even out the load, and goes on until it is. */
-  async rebalance(write: Write): Promise<void> {
-    await this.#wantRebalance(true, write)
+  /** Begins to even out the load by this plan. Without one, or below the level that stores it, the moves are planned as they begin. */
+  async rebalance(write: Write, plan?: RebalancePlan): Promise<void> {
+    const { image } = this.#parts.metadata
+    const isStored = plan !== undefined && supports(image.cluster, REBALANCES_KEEP_THEIR_PLAN)
+    await this.#wantRebalance(true, write, isStored ? storedPlanOf(image, plan) : undefined)
   }
 
   /** Moves that were begun go on; no others follow. Throws NO_REASSIGNMENT_IN_PROGRESS where there is none. */
@@ -86,7 +90,7 @@ export class AutomaticMoves {
     if (this.rebalanceIsKept) await this.#parts.proposer.submit(write, () => command)
   }
 
-  async #wantRebalance(wanted: boolean, write: Write): Promise<void> {
+  async #wantRebalance(wanted: boolean, write: Write, plan?: StoredPlan | null): Promise<void> {
     const decide = () => {
       if (!wanted && !this.isRebalancing)
         throw new DmqError(
@@ -96,7 +100,7 @@ export class AutomaticMoves {
             'GET /api/v1/metadata/reassignments lists the moves there are.',
           ),
         )
-      return { type: 'RebalanceCommand', wanted } as const
+      return { type: 'RebalanceCommand', wanted, ...(plan !== undefined && { plan }) } as const
     }
 
     if (this.rebalanceIsKept) await this.#parts.proposer.submit(write, decide)
@@ -125,6 +129,13 @@ export class AutomaticMoves {
   /** Partitions that a rebalance moves now. */
   get rebalanceMoves(): number {
     return this.#parts.metadata.image.movesFor('REBALANCE').length
+  }
+
+  /** The moves of its plan that have not begun. */
+  get rebalanceLeft(): ReplicaMove[] {
+    const { image } = this.#parts.metadata
+    const plan = image.cluster.rebalance?.plan
+    return plan === undefined ? [] : movesLeftOf(image, plan, this.#awayIds())
   }
 
   async #tick(): Promise<void> {
@@ -275,12 +286,28 @@ export class AutomaticMoves {
   }
 
   async #planEven(free: number): Promise<Planned | null> {
+    const plan = this.#parts.metadata.image.cluster.rebalance?.plan
+    if (plan !== undefined) return this.#nextOf(plan, free)
     const { moves, complete } = await this.planRebalance(free)
+    // An operator has begun another meanwhile.
+    if (this.#parts.metadata.image.cluster.rebalance?.plan !== undefined) return null
     // The rebalance is done when its last replicas have been copied, not when the last copy has begun.
     if (complete && moves.length === 0 && this.rebalanceMoves === 0)
       await this.stopRebalance(ownWrite('rebalance'))
     // Planning takes time. If the rebalance was stopped meanwhile, nothing begins.
     const changes = this.isRebalancing ? this.#changesFor(moves, this.#absent()) : []
+    return changes.length === 0 ? null : { cause: 'REBALANCE', changes }
+  }
+
+  /** A move waits while a broker that is to get a replica takes none, as during its restart. */
+  async #nextOf({ isWhole }: StoredPlan, free: number): Promise<Planned | null> {
+    const { metadata, resourcesOf } = this.#parts
+    const left = this.#changesFor(this.rebalanceLeft, this.#absent())
+    if (left.length === 0 && this.rebalanceMoves === 0)
+      await this.#wantRebalance(!isWhole, ownWrite('rebalance'), isWhole ? undefined : null)
+    const closed = brokerLoads(metadata.image, resourcesOf).filter(({ unavailable }) => unavailable !== null)
+    const mayBegin = (move: ReplicaMove): boolean => !closed.some(one => addedBy(move).includes(one.brokerId))
+    const changes = this.#changesFor(this.rebalanceLeft.filter(mayBegin), this.#absent()).slice(0, free)
     return changes.length === 0 ? null : { cause: 'REBALANCE', changes }
   }
 

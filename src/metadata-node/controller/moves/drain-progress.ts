@@ -1,5 +1,6 @@
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
+import { originalReplicas } from '../../../shared/metadata/reassignment.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { planDecommission } from '../placement/decommission.ts'
@@ -13,6 +14,8 @@ export type DrainProgress = {
   readonly mode: 'DRAIN' | 'DECOMMISSION' | null
   readonly since: number | null
   readonly done: boolean
+  /** Something is left, and none of it can leave now. */
+  readonly isStuck: boolean
   readonly leaders: { readonly atStart: number; readonly left: number }
   readonly replicas: { readonly atStart: number; readonly left: number }
   readonly moved: number
@@ -46,6 +49,8 @@ export function drainProgress(image: Image, broker: Broker, resourcesOf = asRegi
     mode: drain?.mode ?? null,
     since: drain?.since ?? null,
     done: drain !== null && waiting === 0,
+    // A leadership goes at once if it can.
+    isStuck: waiting > 0 && (obstacles === null || !canGoOn(image, brokerId, named, obstacles)),
     leaders,
     replicas,
     moved: drain === null ? 0 : Math.max(0, counted.atStart - counted.left),
@@ -109,10 +114,37 @@ function obstaclesOf(
   return new Map(stuck.map(({ topic, partition, obstacle }) => [`${topic}-${partition}`, obstacle.text]))
 }
 
+function canGoOn(
+  image: Image,
+  brokerId: number,
+  named: readonly TopicPartition[],
+  obstacles: Obstacles,
+): boolean {
+  const mayBegin = ({ topic, partition }: TopicPartition): boolean =>
+    partition.reassignment === null && !obstacles.has(`${topic.name}-${partition.id}`)
+  return isCopiedAway(image, brokerId) || (image.cluster.movesMax !== 0 && named.some(mayBegin))
+}
+
+/** True if a move takes a replica from this broker, and has all brokers that it needs. */
+export function isCopiedAway(image: Image, brokerId: number): boolean {
+  for (const [row, { target, waiting }] of image.moves) {
+    if (target.includes(brokerId) || (waiting && image.cluster.movesMax === 0)) continue
+    const partition = image.partition(row)
+    const original = originalReplicas(partition)
+    const hasBrokers =
+      partition.leader !== null && target.every(id => original.includes(id) || image.isActive(id))
+    if (original.includes(brokerId) && hasBrokers) return true
+  }
+  return false
+}
+
 function whyHeld(image: Image, place: TopicPartition, obstacles: Obstacles): string {
   const { topic, partition } = place
   if (partition.reassignment === null)
-    return obstacles.get(`${topic.name}-${partition.id}`) ?? 'waits for its turn'
+    return (
+      obstacles.get(`${topic.name}-${partition.id}`) ??
+      (image.cluster.movesMax === 0 ? 'moves are paused' : 'waits for its turn')
+    )
   const { target, state, waitsFor } = progressOf(image, place)
   const moves = state === 'WAITING' ? 'is to move' : 'moves'
   return `${moves} to [${target.join(', ')}]: ${waitsFor.join('; ') || 'completes'}`

@@ -3,13 +3,14 @@ import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { type Lateness, latenessText } from '../../controller/brokers/lateness.ts'
-import { type DrainProgress, drainProgress } from '../../controller/moves/drain-progress.ts'
 import type { History } from '../../history/history.ts'
+import { type DrainReport, drainReport } from '../servers/drain-state.ts'
 import { advice, dmq } from './advice.ts'
 import { awayFinding } from './away.ts'
 import { caseOf } from './case.ts'
+import { drainFinding } from './drain-finding.ts'
 import { type Finding, finding } from './finding.ts'
-import { type Held, heldBy, NAMED_MAX, type Some } from './held-replicas.ts'
+import { firstOf, type Held, heldBy, type Some } from './held-replicas.ts'
 import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { statusEntry } from './past.ts'
@@ -21,7 +22,7 @@ export type Known = {
   readonly lateness?: Lateness | null
   readonly health?: StorageHealth | null
   /** Progress of a drain or a decommission. Default: as the image shows it. */
-  readonly progress?: DrainProgress
+  readonly progress?: DrainReport
 }
 
 /** Explains everything that is not as it should be with a broker, and what it means for partitions; or says that all is well. Works in steps. */
@@ -29,7 +30,7 @@ export function* explainBroker(
   image: Image,
   history: History,
   broker: Broker,
-  { lateness = null, health = null, progress = drainProgress(image, broker) }: Known = {},
+  { lateness = null, health = null, progress = drainReport(image, broker) }: Known = {},
 ): Generator<void, Finding[]> {
   const held = yield* heldBy(image, broker.brokerId)
   const active = image.brokers().filter(({ brokerId }) => image.isActive(brokerId))
@@ -40,7 +41,7 @@ export function* explainBroker(
     ...(image.isActive(broker.brokerId)
       ? [...storageFindings(broker, health), ...listenerFindings(broker, active)]
       : []),
-    ...drainFindings(broker, progress),
+    ...(broker.drain === null ? [] : [drainFinding(progress)]),
     ...withoutLeader(image, broker, held),
     ...notInSync(image, history, broker, held),
     ...preferredElsewhere(image, broker, held),
@@ -69,39 +70,6 @@ function lateFinding({ brokerId }: Broker, lateness: Lateness): Finding {
   return finding('BROKER_LATE', `broker ${brokerId} is UNREACHABLE: ${latenessText(lateness)}`, {
     remedy: `look why heartbeats of broker ${brokerId} do not arrive: its process, its machine, the network`,
   })
-}
-
-function drainFindings({ brokerId, drain }: Broker, progress: DrainProgress): Finding[] {
-  if (drain === null) return []
-
-  const { left, done, leaders, replicas } = progress
-  const { since } = drain
-  const decommission = drain.mode === 'DECOMMISSION'
-  const verb = decommission ? 'decommissioned' : 'drained'
-  if (done)
-    return [
-      finding('DRAINED', `broker ${brokerId} is ${verb}: nothing is left on it that was to go`, { since }),
-    ]
-
-  const kept = decommission
-    ? `holds ${counted(replicas.left, 'replica')}`
-    : `leads ${counted(leaders.left, 'partition')}`
-  const all = decommission ? replicas.left : leaders.left
-  const ofFirst = all > left.length ? ` of the first ${left.length}` : ''
-  const because = [...Map.groupBy(left, ({ why }) => why)].slice(0, NAMED_MAX).map(([why, places]) => {
-    const names = places.slice(0, NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`)
-    return finding('NOT_DRAINED', `${firstOf(names, places.length, ofFirst)}: ${why}`)
-  })
-
-  return [
-    finding('NOT_DRAINED', `broker ${brokerId} is not ${verb} yet: it still ${kept}`, { since, because }),
-  ]
-}
-
-/** Returns names as text, such as `a-0, a-1 and 3 more`. */
-function firstOf(names: readonly string[], count: number, ofWhich = ''): string {
-  const more = count > names.length ? ` and ${count - names.length} more${ofWhich}` : ''
-  return `${names.join(', ')}${more}`
 }
 
 /** Names the partitions that wait for this broker. The remedy is in the finding that says that the broker is away. */

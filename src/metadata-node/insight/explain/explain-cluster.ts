@@ -6,12 +6,17 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import type { Trouble } from '../../../shared/metadata/table/partition-scan.ts'
 import type { QuorumOverview, State } from '../../../shared/protocol/rest/overview-schemas.ts'
+import { SILENT_MS } from '../../../shared/protocol/rest/pulse.ts'
 import type { BrokerView } from '../../../shared/protocol/rest/schemas.ts'
 import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts'
+import { drainStateText } from '../../../shared/protocol/rest/texts/drain-text.ts'
 import type { History } from '../../history/history.ts'
 import type { Round } from '../figures/round.ts'
+import { drainReport, NOTHING_HEARD } from '../servers/drain-state.ts'
 import { advice, dmq } from './advice.ts'
 import { awayFinding } from './away.ts'
+import { drainFinding } from './drain-finding.ts'
+import { commitFinding } from './explain-group.ts'
 import { explainPartition } from './explain-partition.ts'
 import { queueFindings, type Ranked } from './explain-queues.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'
@@ -26,13 +31,12 @@ import { strangerFindings } from './stranger-findings.ts'
 import { keptObjects } from './tier-findings.ts'
 import { troublesOf } from './troubles.ts'
 
-/** A voter that has not answered for this long is away. */
-const SILENT_MS = 3_000
 /** A group that has stopped before this time has been given up, and is no finding. */
 const MISSED_MS = 3_600_000
 const LAG_MS = 60_000
 
 const FINDINGS_MAX = 50
+const CAUSES_MAX = 3
 const ORDER: readonly State[] = ['BROKEN', 'AT_RISK', 'MOVING', 'SERVED']
 
 /** Findings of a broker that keep consumers from some of its records. */
@@ -304,7 +308,7 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
       const why =
         members === 0
           ? finding('NOBODY_READS', 'it has no members, and has committed nothing', last)
-          : finding('COMMITTED_LAST', `it has ${counted(members, 'member')}, and has committed nothing`, last)
+          : commitFinding(`it has ${counted(members, 'member')}`, committedAt, now)
       const remedy = advice`${members === 0 ? 'start' : 'look at'} its consumers. More: ${dmq('explain group', [name])}`
       return ranked(
         'AT_RISK',
@@ -318,12 +322,24 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
 function moveFindings({ image, brokers }: ClusterFacts): Ranked[] {
   const { begun, waiting } = image.moves
   const count = begun.size + waiting.size
+  const late = brokers.flatMap(({ brokerId, status }) => (status === 'UNREACHABLE' ? [brokerId] : []))
   const moves = `${counted(count, 'partition')} ${count === 1 ? 'moves' : 'move'} to other brokers`
   return [
     ...(count === 0 ? [] : [ranked('MOVING', 'broker', null, finding('MOVING', moves))]),
-    ...brokers.flatMap(({ brokerId, drain, status }) => {
-      if (drain === null || status === 'OFFLINE') return []
-      const what = `broker ${brokerId} is ${drain.mode === 'DRAIN' ? 'drained' : 'decommissioned'}`
+    ...brokers.flatMap(({ brokerId, drain, status, leaders, replicas }) => {
+      const broker = image.broker(brokerId)
+      if (drain === null || status === 'OFFLINE' || broker?.drain == null) return []
+      if (drain.state === 'STUCK' || drain.state === 'NEEDED') {
+        const report = drainReport(image, broker, { ...NOTHING_HEARD, late })
+        const found = drainFinding(
+          report.done || drain.state !== 'STUCK' ? report : { ...report, state: 'STUCK' },
+        )
+        return [
+          ranked('AT_RISK', 'broker', brokerId, { ...found, because: found.because.slice(0, CAUSES_MAX) }),
+        ]
+      }
+      const left = drain.mode === 'DRAIN' ? counted(leaders, 'leadership') : counted(replicas, 'replica')
+      const what = `broker ${brokerId} is ${drainStateText(drain.mode, drain.state)}${drain.state === 'DONE' ? '' : `: ${left} to go`}`
       const remedy = advice`when it is to take part again: ${dmq('broker undrain', [brokerId])}`
       return [
         ranked('MOVING', 'broker', brokerId, finding('BROKER_DRAINS', what, { since: drain.since, remedy })),

@@ -21,6 +21,8 @@ export type KnownGroup = {
   readonly losses?: readonly Loss[]
   /** Partitions of its topics for which it has no offset. Their lag is not known. */
   readonly uncommitted: number
+  /** Epoch milliseconds. */
+  readonly now: number
 }
 
 type KnownMember = {
@@ -110,27 +112,27 @@ function rebalancing({ groupId, state, members }: KnownGroup): Finding[] {
   return [finding('REBALANCING', what, { because })]
 }
 
-function lagging({ members, offsets }: KnownGroup): Finding[] {
-  const late = offsets
+function lagging(group: KnownGroup): Finding[] {
+  const late = group.offsets
     .filter(
       ({ lag, lagMs, waitsForTransaction }) =>
         (lag ?? 0) > 0 && (lagMs ?? 0) > (waitsForTransaction ? TRANSACTION_PATIENCE_MS : PATIENCE_MS),
     )
     .sort((a, b) => b.lagMs! - a.lagMs!)
-  const told = late.slice(0, PARTITIONS_TOLD).map(each => lags(each, members))
+  const told = late.slice(0, PARTITIONS_TOLD).map(each => lags(each, group))
   const left = late.length - told.length
   return left === 0
     ? told
     : [...told, finding('LAGS', `${counted(left, 'more partition')} behind, for less time`)]
 }
 
-function lags(offset: KnownOffset, members: readonly KnownMember[]): Finding {
+function lags(offset: KnownOffset, group: KnownGroup): Finding {
   const { topic, partition, lag, lagMs } = offset
   const what = `${topic}-${partition} is behind by ${counted(lag!, 'record')}, the first of them ${durationText(lagMs!)} old`
-  return finding('LAGS', what, { because: [causeOfLag(offset, members)] })
+  return finding('LAGS', what, { because: [causeOfLag(offset, group)] })
 }
 
-function causeOfLag(offset: KnownOffset, members: readonly KnownMember[]): Finding {
+function causeOfLag(offset: KnownOffset, { members, now }: KnownGroup): Finding {
   const { topic, partition, committedAt, waitsForTransaction } = offset
   const reader = members.find(({ assignment }) =>
     assignment.some(one => one.topic === topic && one.partitions.includes(partition)),
@@ -147,10 +149,23 @@ function causeOfLag(offset: KnownOffset, members: readonly KnownMember[]): Findi
         remedy: advice`look at its producer: ${dmq('transaction list')} shows it, and ${dmq('transaction abort')} ends it`,
       },
     )
-  return finding('COMMITTED_LAST', `${nameOf(reader)} reads it, and has committed nothing`, {
-    since: committedAt,
+  return {
+    ...commitFinding(`${nameOf(reader)} reads it`, committedAt, now),
     remedy: 'look at that process: it is slow, or one record fails again and again',
-  })
+  }
+}
+
+/** A consumer that has committed within this time is slow, and not stuck. */
+const COMMITS_MS = 30_000
+
+export function commitFinding(who: string, committedAt: number | null, now: number): Finding {
+  if (committedAt !== null && now - committedAt < COMMITS_MS)
+    return finding('COMMITTED_LAST', `${who}, and commits, but has not caught up`)
+  return finding(
+    'COMMITTED_LAST',
+    `${who}, and has committed nothing`,
+    committedAt === null ? {} : { since: committedAt },
+  )
 }
 
 function nameOf({ memberId, clientId, host }: KnownMember): string {

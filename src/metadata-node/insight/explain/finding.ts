@@ -38,6 +38,7 @@ export type FindingCode =
   | 'LEVEL_TOO_LOW'
   | 'NOT_DRAINED'
   | 'DRAINED'
+  | 'STILL_NEEDED'
   | 'WITHOUT_LEADER'
   | 'BALANCE_DUE'
   | 'NOBODY_READS'

@@ -58,3 +58,9 @@ function add(some: Some, partition: Partition): void {
 function mayLeadAgain(partition: Partition, brokerId: number): boolean {
   return isEligible(partition, brokerId) || (partition.elr === 0 && partition.lastKnownLeader === brokerId)
 }
+
+/** Returns names as text, such as `a-0, a-1 and 3 more`. */
+export function firstOf(names: readonly string[], count: number, ofWhich = ''): string {
+  const more = count > names.length ? ` and ${count - names.length} more${ofWhich}` : ''
+  return `${names.join(', ')}${more}`
+}

@@ -30,6 +30,8 @@ type Parts = {
   readonly storage: StorageNodes
   readonly clock: Clock
   readonly hasTransactions: () => boolean
+  /** Returns how many partitions a topic has. */
+  readonly partitionsOf?: (topic: string) => number
 }
 
 /** Finds how far groups lag, in records and in time. */
@@ -53,7 +55,7 @@ export class GroupLags {
     const readAll = (places: Iterable<TopicPartition>): void => {
       for (const { topic, partition } of places) read.set(nameOf({ topic, partition }), { topic, partition })
     }
-    await this.#each(groups, ({ offsets }) => readAll(offsets))
+    await this.#each(groups, group => readAll([...group.offsets, ...this.#uncommittedOf(group)]))
     await this.#each(this.losses.groupIds, groupId => readAll(this.losses.placesOf(groupId)))
     const ends: Ends = new Map((await storage.positions([...read.values()])).map(one => [nameOf(one), one]))
     await this.#count(groups, ends)
@@ -85,7 +87,25 @@ export class GroupLags {
       const { lag, retentionUsed } = totalLag(lagsIn.get(topic) ?? [])
       return { topic, lag, retentionUsed, lostOffsets: totalLoss(lossesIn.get(topic) ?? []) }
     })
-    return { name, ...group, ...totalLag(lags), lostOffsets: totalLoss(losses), byTopic }
+    const uncommitted = this.#uncommittedOf({ offsets, topics: group.topics }).filter(place => {
+      const at = ends.get(nameOf(place))
+      return at !== undefined && at.end > at.start
+    }).length
+    const told = { lostOffsets: totalLoss(losses), ...(uncommitted > 0 && { uncommitted }) }
+    return { name, ...group, ...totalLag(lags), ...told, byTopic }
+  }
+
+  #uncommittedOf({ offsets, topics }: Pick<Group, 'offsets' | 'topics'>): TopicPartition[] {
+    const byTopic = Map.groupBy(offsets, ({ topic }) => topic)
+    return topics.flatMap(topic => {
+      const length = this.#parts.partitionsOf?.(topic) ?? 0
+      const own = byTopic.get(topic) ?? []
+      if (own.length >= length) return []
+      const committed = new Set(own.map(({ partition }) => partition))
+      return Array.from({ length }, (_, partition) => ({ topic, partition })).filter(
+        ({ partition }) => !committed.has(partition),
+      )
+    })
   }
 
   /** The starts of this round were read after the offsets. They count only if they are lower: the topic was deleted and made again. */

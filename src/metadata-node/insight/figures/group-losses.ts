@@ -25,6 +25,8 @@ type Standing = Committed & {
   /** Since when the group has had no offset there. */
   readonly removedAt?: number
 }
+/** A group has read all records before `next`, although it has committed an earlier offset. */
+export type ReadUpTo = Committed & { readonly groupId: string; readonly next: number }
 type Skip = TopicPartition & { readonly offsets: number; readonly at: number }
 type Remembered = {
   readonly seenAt: number
@@ -61,6 +63,25 @@ export class GroupLosses {
   /** Also those that were missing from the last round. */
   get groupIds(): string[] {
     return [...this.#groups.keys()]
+  }
+
+  /** What a restart must not forget: once those offsets are deleted, they would pass for lost records. A single one is taken for a marker anyway. */
+  get readUpTo(): ReadUpTo[] {
+    return [...this.#groups].flatMap(([groupId, { standings }]) =>
+      [...standings.values()]
+        .filter(({ offset, next }) => next > offset + 1)
+        .map(({ topic, partition, offset, next }) => ({ groupId, topic, partition, offset, next })),
+    )
+  }
+
+  /** To be called before the first round. */
+  remember(all: readonly ReadUpTo[]): void {
+    for (const [groupId, own] of Map.groupBy(all, one => one.groupId)) {
+      const standings = new Map(
+        own.map(({ groupId: _, ...one }) => [nameOf(one), { ...one, isRecord: false }]),
+      )
+      this.#groups.set(groupId, { seenAt: this.#parts.now(), standings, skips: new Map() })
+    }
   }
 
   /** Returns where a group stood in the last round. kafkajs removes its offset when that is out of range, so a partition may be missing now. */

@@ -48,6 +48,7 @@ export class Survey {
     this.#lags = new GroupLags({
       ...parts,
       hasTransactions: () => parts.image().topic(TRANSACTIONS_TOPIC) !== undefined,
+      partitionsOf: topic => parts.image().topic(topic)?.rows.length ?? 0,
     })
     this.#plan()
   }

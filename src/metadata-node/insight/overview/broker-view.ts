@@ -2,6 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import { lateForMs, latenessText } from '../../controller/brokers/lateness.ts'
 import { diskUsedPercent } from '../figures/disk-use.ts'
+import { drainStateOf, type Heard } from '../servers/drain-state.ts'
 import type { NodeParts } from './node-parts.ts'
 
 /** Returns a broker as the contract shows it: the image's row, its number of replicas, and its last heartbeat (which the controller knows). */
@@ -19,6 +20,10 @@ export function brokerView(
 
   return {
     ...row,
+    drain: broker.drain && {
+      ...broker.drain,
+      state: drainStateOf(context.metadata.image, broker, heardAt(context)),
+    },
     resources,
     diskUsedPercent: diskUsedPercent(resources),
     ...statusView(context, broker),
@@ -27,6 +32,12 @@ export function brokerView(
     leaders: held?.leaders ?? 0,
     replicas: held?.replicas ?? 0,
   }
+}
+
+export function heardAt({ controller, metadata }: Pick<NodeParts, 'controller' | 'metadata'>): Heard {
+  const isLate = (broker: Broker): boolean => controller.dutiesOrNull?.brokers.lateness(broker) != null
+  const late = metadata.image.brokers().filter(isLate)
+  return { late: late.map(({ brokerId }) => brokerId), resourcesOf: controller.resourcesOf }
 }
 
 /** Returns the status, with its reason and its time. A late broker has none of these from the image: only the controller knows that it is late. */

@@ -17,7 +17,7 @@ import { storageNodesOf } from '../figures/storage-nodes.ts'
 import { Survey } from '../figures/survey.ts'
 import { judgeServers } from '../servers/servers.ts'
 import { votersOutside } from '../voters-outside.ts'
-import { brokerViews } from './broker-view.ts'
+import { brokerViews, heardAt } from './broker-view.ts'
 import type { NodeParts } from './node-parts.ts'
 import { quorumOverview } from './quorum-view.ts'
 
@@ -88,9 +88,7 @@ export class Lookout {
     const removed = consensus.configuration?.removed ?? []
     return judgeServers({
       image,
-      late: image
-        .brokers()
-        .flatMap(broker => (duties.brokers.lateness(broker) === null ? [] : [broker.brokerId])),
+      late: heardAt(this.#context).late,
       status: consensus.status(),
       wanted: this.#configured.map(({ id }) => id).filter(id => !removed.includes(id)),
       urlOf,
@@ -204,6 +202,7 @@ function withHeartbeats(own: BrokerView, atController: readonly BrokerView[] = [
   const isLate = status === 'UNREACHABLE' && own.status !== 'OFFLINE'
   return {
     ...own,
+    ...(own.drain?.mode === told.drain?.mode && { drain: told.drain }),
     resources,
     diskUsedPercent,
     health,

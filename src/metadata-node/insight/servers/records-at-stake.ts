@@ -31,17 +31,27 @@ type Seen = {
   readonly tallies: readonly Tally[]
 }
 
-const known = new WeakMap<Image, { readonly key: string; readonly byHost: ReadonlyMap<number, AtStake> }>()
+type ById = ReadonlyMap<number, AtStake>
+const known = new WeakMap<Image, { readonly key: string; readonly byUnit: Map<string, ById> }>()
 
-/** Returns what each host is needed for, by its id. `late` brokers are still in ISRs, and nothing counts on them. One scan for each version. */
-export function recordsAtStake(image: Image, late: readonly number[]): ReadonlyMap<number, AtStake> {
+/**
+ * Returns what each host is needed for, or each broker, by its id. `late` brokers are still in ISRs, and nothing counts on them. One scan for
+ * each version.
+ */
+export function recordsAtStake(
+  image: Image,
+  late: readonly number[],
+  unit: 'host' | 'broker' = 'host',
+): ById {
   const key = `${image.version}:${late.join()}`
-  if (known.get(image)?.key !== key) known.set(image, { key, byHost: scan(image, new Set(late)) })
-  return known.get(image)!.byHost
+  if (known.get(image)?.key !== key) known.set(image, { key, byUnit: new Map() })
+  return known.get(image)!.byUnit.getOrInsertComputed(unit, () => scan(image, new Set(late), unit))
 }
 
-function scan(image: Image, late: ReadonlySet<number>): Map<number, AtStake> {
-  const hostOf = new Map(image.brokers().map(broker => [broker.brokerId, hostIdOf(broker)]))
+function scan(image: Image, late: ReadonlySet<number>, unit: 'host' | 'broker'): ById {
+  const hostOf = new Map(
+    image.brokers().map(broker => [broker.brokerId, unit === 'host' ? hostIdOf(broker) : broker.brokerId]),
+  )
   const byHost = new Map([...hostOf.values()].map(hostId => [hostId, nothingAtStake()]))
   const onHost = (replicas: readonly number[], hostId: number | undefined): number =>
     maskOf(replicas, brokerId => hostOf.get(brokerId) === hostId)

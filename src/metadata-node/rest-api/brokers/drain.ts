@@ -3,7 +3,8 @@ import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { AnswerOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
-import { drainProgress } from '../../controller/moves/drain-progress.ts'
+import { heardAt } from '../../insight/overview/broker-view.ts'
+import { drainReport } from '../../insight/servers/drain-state.ts'
 import { assertVersion, awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { bytesLeftOn } from '../topics/logs.ts'
 import { writeOf } from '../write.ts'
@@ -52,7 +53,7 @@ async function progress(context: Context, brokerId: number) {
   const { image } = context.metadata
   const broker = image.broker(brokerId)
   if (broker === undefined) throw new DmqError('UNKNOWN_BROKER', `broker ${brokerId} is not registered`)
-  const found = drainProgress(image, broker, context.controller.resourcesOf)
+  const found = drainReport(image, broker, heardAt(context))
   const bytesLeft = found.mode === 'DECOMMISSION' ? await bytesLeftOn(context, brokerId) : null
   return { ...found, bytesLeft: found.done ? 0 : bytesLeft }
 }

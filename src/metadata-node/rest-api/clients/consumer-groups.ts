@@ -74,7 +74,13 @@ export async function groupWithLag(
     return { ...each, end: at.end, ...lag, ...waits }
   })
   const losses = await lossesOf(context, group, found, caller)
-  return { ...group, ...totalLag(offsets), offsets, lostOffsets: totalLoss(losses), losses }
+  const committed = new Set(offsets.map(nameOf))
+  const uncommitted = [...new Set(offsets.map(({ topic }) => topic))]
+    .flatMap(topic => (context.metadata.image.topic(topic) === undefined ? [] : partitionsOf(context, topic)))
+    .map(nameOf)
+    .filter(name => !committed.has(name))
+  const told = { lostOffsets: totalLoss(losses), losses, ...(uncommitted.length > 0 && { uncommitted }) }
+  return { ...group, ...totalLag(offsets), offsets, ...told }
 }
 
 async function lossesOf(
@@ -114,7 +120,10 @@ export const handleResetGroup = metadataEndpoint(
     )
     const lacking = [...topics].map(topic => onTopic(operation, topic)).find(need => !access.may(need))
     if (lacking !== undefined) throw refusal(caller, lacking)
-    const wanted = body.topics?.flatMap(topic => partitionsOf(context, topic)) ?? offsets
+    // A partition without a commit has no offset to shift.
+    const isKnown = (topic: string): boolean => context.metadata.image.topic(topic) !== undefined
+    const named = body.topics ?? (body.to === undefined ? null : [...topics].filter(isKnown))
+    const wanted = named?.flatMap(topic => partitionsOf(context, topic)) ?? offsets
     const before = new Map(offsets.map(each => [nameOf(each), each.offset]))
     const plan =
       body.offsets === undefined

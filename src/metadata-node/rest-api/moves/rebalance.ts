@@ -15,7 +15,7 @@ export const handleRebalance = metadataEndpoint(routes.rebalance, async (context
   if (!repeats) assertVersion(context, call.query)
   if (call.body.dryRun === true) return { started: false, ...plan }
 
-  if (repeats || plan.moves.length > 0) await automaticMoves.rebalance(write)
+  if (repeats || plan.moves.length > 0) await automaticMoves.rebalance(write, plan)
   // A repeated request must not start a rebalance if the first one had nothing to do. So this outcome is kept under the idempotency key, too.
   else if (write.idempotency !== undefined) await automaticMoves.noteNothingToDo(write)
   const started = automaticMoves.isRebalancing && (repeats || plan.moves.length > 0)
@@ -27,7 +27,8 @@ export const handleDescribeRebalance = metadataEndpoint(routes.describeRebalance
   const since = automaticMoves.rebalancingSince
   const moving = automaticMoves.rebalanceMoves
   const state = since !== null ? 'RUNNING' : moving > 0 ? 'INTERRUPTED' : 'NONE'
-  return { state, since, moving, outlivesController: automaticMoves.rebalanceIsKept }
+  const waiting = automaticMoves.rebalanceLeft.length
+  return { state, since, moving, waiting, outlivesController: automaticMoves.rebalanceIsKept }
 })
 
 export const handleStopRebalance = metadataEndpoint(routes.stopRebalance, async (context, call) => {

@@ -3,6 +3,7 @@ import { sleep, within } from '../../../shared/io/clock.ts'
 import type { LineOf } from '../../../shared/protocol/rest/lines.ts'
 import type { Overview } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { EVENTS } from '../../../shared/protocol/rest/overview-schemas.ts'
+import { pulseOf } from '../../../shared/protocol/rest/pulse.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Access } from '../../../shared/security/access.ts'
 import { onCluster } from '../../../shared/security/acl.ts'
@@ -25,7 +26,7 @@ export const handleEvents = lookoutEndpoint(routes.events, (context, call) => {
 })
 
 async function* pulses(
-  { lookout, metadata, clock }: LookoutContext,
+  { lookout, clock }: LookoutContext,
   access: Access,
   left: AbortSignal,
 ): AsyncGenerator<Buffer> {
@@ -33,9 +34,8 @@ async function* pulses(
     const changed = Promise.withResolvers<void>()
     const forget = lookout.onChange(changed.resolve)
     try {
-      yield access.sees(onCluster('DESCRIBE'))
-        ? eventWith(await lookout.overview())
-        : eventOf({ version: metadata.image.version, time: Math.round(clock.epoch()) })
+      const overview = await lookout.overview()
+      yield access.sees(onCluster('DESCRIBE')) ? eventWith(overview) : eventOf(pulseOf(overview))
       await sleep(clock, APART_MS)
       await within(changed.promise, BEAT_MS - APART_MS, clock, undefined)
     } finally {
@@ -45,8 +45,7 @@ async function* pulses(
 }
 
 function eventWith(overview: Overview): Buffer {
-  if (!texts.has(overview))
-    texts.set(overview, eventOf({ version: overview.version, time: overview.time, overview }))
+  if (!texts.has(overview)) texts.set(overview, eventOf({ ...pulseOf(overview), overview }))
   return texts.get(overview)!
 }
 

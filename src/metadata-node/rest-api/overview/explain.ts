@@ -4,7 +4,6 @@ import type { Broker } from '../../../shared/metadata/broker.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts'
-import { drainProgress } from '../../controller/moves/drain-progress.ts'
 import { explainBroker } from '../../insight/explain/explain-broker.ts'
 import { explainGroup } from '../../insight/explain/explain-group.ts'
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
@@ -13,6 +12,8 @@ import type { Finding } from '../../insight/explain/finding.ts'
 import { removalEntry } from '../../insight/explain/past.ts'
 import { recoveryVerdicts } from '../../insight/explain/restore-findings.ts'
 import { lostTransaction } from '../../insight/explain/storage-findings.ts'
+import { heardAt } from '../../insight/overview/broker-view.ts'
+import { drainReport } from '../../insight/servers/drain-state.ts'
 import { groupWithLag } from '../clients/consumer-groups.ts'
 import { awaitFreshness, type Context, lookoutEndpoint, metadataEndpoint } from '../context.ts'
 import { findingsOfQueue } from '../queues/explain-queue.ts'
@@ -25,7 +26,7 @@ export const handleExplainBroker = metadataEndpoint(
     await awaitFreshness(context, query)
     const { controller } = context
     const drained = knownBroker(context, params.brokerId)
-    const progress = drainProgress(context.metadata.image, drained, controller.resourcesOf)
+    const progress = drainReport(context.metadata.image, drained, heardAt(context))
 
     // The next step looks at all replicas of the broker once more.
     await nextTurn(context.clock)
@@ -81,12 +82,7 @@ export const handleExplainGroup = lookoutEndpoint(
     )
 
     const { image, history } = context.metadata
-    const uncommitted = Map.groupBy(group.offsets, ({ topic }) => topic)
-      .entries()
-      .reduce(
-        (sum, [topic, { length }]) => sum + Math.max(0, (image.topic(topic)?.rows.length ?? 0) - length),
-        0,
-      )
+    const uncommitted = group.uncommitted?.length ?? 0
     // Offsets that were committed for a topic stay for a while when it is deleted.
     const whyNoLeader = (topic: string, id: number): Finding[] =>
       image.topic(topic) === undefined
@@ -94,7 +90,7 @@ export const handleExplainGroup = lookoutEndpoint(
         : explainPartition(image, history, knownPartition(context, { topic, id }))
     const findings = group.share
       ? explainShareGroup(group, image, whyNoLeader)
-      : explainGroup({ ...group, uncommitted }, whyNoLeader)
+      : explainGroup({ ...group, uncommitted, now: context.clock.epoch() }, whyNoLeader)
     return { version: image.version, findings: [...lost, ...findings] }
   },
 )

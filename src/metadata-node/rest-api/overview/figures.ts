@@ -60,10 +60,10 @@ export const handleGroupFigures = lookoutEndpoint(
     const isKnown = (name: string): boolean => access.sees(onTopic('DESCRIBE', name))
     const seesAll = access.sees(onCluster('DESCRIBE'))
     // The lag of a group tells of all its topics.
-    const shown = ({ byTopic: _, ...group }: GroupLag): GroupFigures => {
+    const shown = ({ byTopic: _, uncommitted, ...group }: GroupLag): GroupFigures => {
       const topics = group.topics.filter(isKnown)
       if (topics.length === group.topics.length && access.sees(onGroup('DESCRIBE', group.name)))
-        return { ...group, lagRate: trends.lagRate(group.name) }
+        return { ...group, ...(uncommitted && { uncommitted }), lagRate: trends.lagRate(group.name) }
       return {
         ...group,
         topics,

@@ -1,4 +1,6 @@
+import type { StoredPlan } from '../cluster-row.ts'
 import type { Decision, Moment } from '../decision.ts'
+import { REBALANCES_KEEP_THEIR_PLAN, supports } from '../features.ts'
 import type { Image } from '../image.ts'
 
 /** Asks to even out the load from now on. `wanted` is false: the load is even, or an operator takes the request back. */
@@ -6,12 +8,15 @@ export type RebalanceCommand = {
   readonly type: 'RebalanceCommand'
   readonly time: number
   readonly wanted: boolean
+  /** It takes the place of the plan of a rebalance that is under way. Null: the controller plans from now on. */
+  readonly plan?: StoredPlan | null
 }
 
-export function decide(image: Image, { wanted }: RebalanceCommand, { time }: Moment): Decision {
+export function decide(image: Image, command: RebalanceCommand, { time }: Moment): Decision {
   const { cluster } = image
-  if (wanted === (cluster.rebalance !== null)) return { changes: [] }
-  return {
-    changes: [{ kind: 'clusterSet', cluster: { ...cluster, rebalance: wanted ? { since: time } : null } }],
-  }
+  const { wanted } = command
+  const plan = wanted && supports(cluster, REBALANCES_KEEP_THEIR_PLAN) ? command.plan : undefined
+  if (wanted === (cluster.rebalance !== null) && plan === undefined) return { changes: [] }
+  const rebalance = wanted ? { since: cluster.rebalance?.since ?? time, ...(plan && { plan }) } : null
+  return { changes: [{ kind: 'clusterSet', cluster: { ...cluster, rebalance } }] }
 }

@@ -14,7 +14,11 @@ export const Tally = Type.Partial(Type.Record(Type.Enum(PHASES), number))
 /** Jobs by their phases. */
 export type Tally = Static<typeof Tally>
 
-export const Boundary = Type.Object({ offset: number, sequence: number })
+export const Shown = Type.Object({ at: number, ends: Type.Optional(Type.Array(number)) })
+/** When somebody was shown the count of a change, by the clock of the queue, and where the partitions of its topic ended then. */
+export type Shown = Static<typeof Shown>
+
+export const Boundary = Type.Object({ offset: number, sequence: number, shown: Type.Optional(Shown) })
 /** The end of the schedule's log and its last sequence number when a bulk change began. Both hold at each later leader. */
 export type Boundary = Static<typeof Boundary>
 
@@ -49,6 +53,7 @@ export const changeMany = toSchedule(
   },
   Type.Object({
     boundary: Boundary,
+    now: number,
     tally: Tally,
     left: number,
     spared: number,

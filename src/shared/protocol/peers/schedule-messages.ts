@@ -118,6 +118,7 @@ export const listRepeats = jsonMessage({
   request: Type.Object({
     topicId: Type.String(),
     name: Type.Optional(Type.String()),
+    search: Type.Optional(Type.String()),
     after: Type.Integer(),
     limit: Type.Integer(),
   }),

@@ -52,7 +52,11 @@ export const showCursor = { ...toSchedule('subscription-cursor', {}, CommittedCu
 
 /** The response counts the events that are unread. Without a filter all of them are skipped. */
 export const skipUnread = {
-  ...toSchedule('subscription-skip', { filter: Type.Optional(DeadFilter) }, Type.Number()),
+  ...toSchedule(
+    'subscription-skip',
+    { filter: Type.Optional(DeadFilter), before: Type.Optional(Type.Array(Type.Number())) },
+    Type.Number(),
+  ),
   since,
 }
 

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
-import { count, flag } from './job-fields.ts'
+import { count, flag, nonEmpty } from './job-fields.ts'
 import { DeadFilter } from './letter-schemas.ts'
 import { Cursor, StateWord } from './one-job-schemas.ts'
 import { Pending } from './pending-schemas.ts'
@@ -16,6 +16,9 @@ export const ChangeJobsBody = Type.Object(
     state: StateWord,
     filter: Type.Optional(DeadFilter),
     dryRun: flag('true: counts, and changes nothing'),
+    asOf: Type.Optional(
+      nonEmpty('that of a dry run of this change: jobs that have come to match since are left', 300_000),
+    ),
     append: flag('it has no effect'),
     after: Type.Optional(Cursor),
   },
@@ -76,6 +79,11 @@ export const ChangedJobs = Type.Object({
   flows: Type.Optional(FlowsTouched),
   staysDead: Type.Optional(StayingDead),
   pending: Type.Optional(Pending),
+  asOf: Type.Optional(
+    Type.String({
+      description: 'in the first response of a dry run. Pass it on to change only the jobs that this counts',
+    }),
+  ),
   next: Nullable(
     Type.String({ description: 'pass it as `after`, with the same body; null: the change has ended' }),
   ),

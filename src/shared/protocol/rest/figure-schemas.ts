@@ -94,6 +94,11 @@ const GroupFigures = Type.Object({
   lagRate: Unknown('records a second by which the lag has grown in the last minutes'),
   retentionUsed: RetentionUsed,
   lostOffsets: LostOffsets,
+  uncommitted: Type.Optional(
+    Type.Integer({
+      description: 'partitions of its topics that have records, and no commit. The lag leaves them out',
+    }),
+  ),
 })
 export type GroupFigures = Static<typeof GroupFigures>
 

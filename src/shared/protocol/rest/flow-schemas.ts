@@ -66,6 +66,7 @@ export const FlowJob = Type.Object({
       'its state. unsent: its queue has not taken it yet. unknown: it is unfinished, and its queue does not answer or may not be read',
   }),
   isAwaited: Type.Boolean({ description: 'true: its parent still counts it as open' }),
+  isQueuePaused: flag('true: its queue is paused'),
   children: whole('how many it has'),
   openChildren: whole('how many of those it waits for'),
   shownChildren: whole('how many of them are in this list'),

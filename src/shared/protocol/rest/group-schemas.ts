@@ -179,6 +179,11 @@ export const GroupView = Type.Object({
   retentionUsed: RetentionUsed,
   lostOffsets: LostOffsets,
   losses: Type.Optional(Type.Array(Loss, { description: 'the partitions of `lostOffsets`' })),
+  uncommitted: Type.Optional(
+    Type.Array(Type.String(), {
+      description: 'the partitions of its topics that have no commit, such as orders-1',
+    }),
+  ),
   offsets: Type.Array(
     Type.Object({
       ...GroupAnswer.properties.offsets.items.properties,
@@ -231,7 +236,7 @@ export const ResetBody = Type.Object(
       Type.Array(Topic, {
         maxItems: 1_000,
         description:
-          'names, or some partitions as orders:0,3; default: all that it has read. A new group needs them',
+          'names, or some partitions as orders:0,3; default: all partitions of the topics that it has read. A new group needs them',
       }),
     ),
     offsets: Type.Optional(

@@ -113,6 +113,7 @@ export const Change = Type.Object(
     update: optional(
       object('changes a job in any state', {
         id: JobId,
+        runId: optional(RunId),
         lock: Lock,
         value: optional(recordContent.value),
         progress: optional(text('usually a number or an object, as JSON', LIMITS.progressLength)),

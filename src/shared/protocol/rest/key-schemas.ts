@@ -7,6 +7,7 @@ import { count, flag, nonEmpty, object, oneOf, positive, text, whole } from './j
 import { NameQuery } from './named-path.ts'
 import { Base64, recordContent } from './record-schemas.ts'
 import { KEY_STOPS } from './status-limits.ts'
+import { KEY_SETTINGS } from './texts/key-text.ts'
 
 const limit = (description: string, maximum: number) =>
   Type.Optional(whole(`${description}. 0: no limit`, maximum))
@@ -40,7 +41,14 @@ export const SetKeyBody = object('what is left out stays', {
   key: Type.Union([Key, Base64]),
   isPaused: flag('true: none of its jobs begins. false also ends the hold of a handler'),
   ...KeySettings.properties,
-  resets: flag('true: its earlier weight and limits are dropped'),
+  resets: Type.Optional(
+    Type.Union(
+      [Type.Boolean(), Type.Array(Type.Enum([...KEY_SETTINGS]), { maxItems: KEY_SETTINGS.length })],
+      {
+        description: 'true: its earlier weight and limits are dropped. A list: only these are',
+      },
+    ),
+  ),
 })
 export type SetKeyBody = Static<typeof SetKeyBody>
 

@@ -30,6 +30,7 @@ export const DeadFilter = object('the jobs that match all of it', {
   key: Type.Optional(text('the whole key of the job', 2_000)),
   keySha256: KeySha256,
   reason: filterText('a part of the reason, or its whole group in the counts by reason'),
+  reasonGroup: filterText('one group in the counts by reason, and no other'),
   search: filterText('a part of the id, name, key, value, a header or the reason'),
   where: filterText('comparisons on the value, such as customer = "c-7"'),
 })

@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { closed, Id, Nullable, Text, Time } from './fields.ts'
+import { DRAIN_STATES } from './texts/drain-text.ts'
 
 /** Elections, moves of replicas, and brokers that are emptied. Bodies that users send are closed. */
 const PartitionName = { topic: Text(249), partition: Id }
@@ -141,7 +142,25 @@ export const DrainProgressSchema = Type.Object({
   status: Type.String(),
   mode: Nullable(Type.String({ description: 'DRAIN, DECOMMISSION, or null: it is not drained' })),
   since: Nullable(Time),
-  done: Type.Boolean(),
+  done: Type.Boolean({ description: 'all has left it that was to go' }),
+  state: Type.Optional(
+    Nullable(
+      Type.Enum([...DRAIN_STATES], {
+        description:
+          'STUCK: nothing that is left can go now. NEEDED: all has gone, but see neededBy. DONE: it can be stopped',
+      }),
+    ),
+  ),
+  neededBy: Type.Optional(
+    Type.Object(
+      {
+        count: Type.Integer({ description: 'their number' }),
+        always: Type.Integer({ description: 'those that need it also when all their replicas are in sync' }),
+        first: Type.Array(Type.String(), { description: 'some of them, such as orders-0' }),
+      },
+      { description: 'the partitions that would refuse writes with acks=all if it stopped now' },
+    ),
+  ),
   leaders: Share,
   replicas: Share,
   moved: Type.Integer({ description: 'of what it led (DRAIN) or held (DECOMMISSION) when it began' }),
@@ -165,6 +184,7 @@ export const RebalanceState = Type.Object({
   }),
   since: Nullable(Time),
   moving: Type.Integer({ description: 'partitions that it moves now' }),
+  waiting: Type.Optional(Type.Integer({ description: 'moves of its plan that have not begun' })),
   outlivesController: Type.Boolean({ description: 'true from level 2 of metadata.version on' }),
 })
 

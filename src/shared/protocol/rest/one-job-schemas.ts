@@ -32,6 +32,10 @@ const which = {
 
 export const WhichJob = Type.Object(which, closed)
 export type WhichJob = Static<typeof WhichJob>
+export const ChangeJobBody = Type.Object(
+  { ...which, ifState: Type.Optional(oneOf(PHASES, 'in another state the job is left as it is')) },
+  closed,
+)
 export const FindJobQuery = Type.Object({ ...NameQuery.properties, ...which }, closed)
 export type FindJobQuery = Static<typeof FindJobQuery>
 
@@ -120,6 +124,11 @@ export const JobPage = Type.Object({
   isComplete: Type.Boolean({
     description: 'false: the queue is being migrated, and some of its jobs are missing',
   }),
+  hiddenStates: Type.Optional(
+    Type.Array(Type.Enum([...PHASES]), {
+      description: "the jobs in these states are left out: the caller lacks DESCRIBE on the queue's schedule",
+    }),
+  ),
 })
 export type JobPage = Static<typeof JobPage>
 
@@ -153,6 +162,9 @@ export const Outcomes = Type.Object({
     Type.Object({
       partition: Type.Integer({ description: 'the partition of the job' }),
       offset: Type.Integer({ description: 'the offset of the job' }),
+      runId: Type.Optional(
+        Type.String({ description: 'of the run of a repeating job. Left out: it is gone' }),
+      ),
       outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
         description:
           'done: it was accepted, removed or purged. unknown: it is no longer kept, and may have died',

@@ -103,8 +103,13 @@ export const Overview = Type.Object({
 })
 export type Overview = Static<typeof Overview>
 
-/** The data of an event of `GET /events`. `overview` is for those who may describe the cluster. */
-export type Pulse = { readonly version: number; readonly time: number; readonly overview?: Overview }
+/** The data of an event of `GET /events`. `overview` is for those who may describe the cluster. `others`: the further metadata nodes that answer. */
+export type Pulse = {
+  readonly version: number
+  readonly time: number
+  readonly others?: readonly { readonly id: number; readonly url: string }[]
+  readonly overview?: Overview
+}
 
 export const DiffQuery = Type.Object({ from: Version, to: Version }, closed)
 export const HistoryDiff = Type.Object({
@@ -131,6 +136,14 @@ const Step = Type.Object({
   version: Version,
   controllerId: Type.Optional(Nullable(Id)),
   brokerId: Type.Optional(Id),
+  statuses: Type.Optional(
+    Type.Array(
+      Type.Object({ brokerId: Id, before: Nullable(Type.String()), after: Nullable(Type.String()) }),
+      {
+        description: 'of the brokers whose status a change has changed',
+      },
+    ),
+  ),
 })
 export type Step = Static<typeof Step>
 export const Steps = Type.Object({

@@ -10,7 +10,7 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
 const WORD = /[a-z\d]+/gi
 /** A number after these words tells the cause. */
 const BEFORE_CODE =
-  /(?:^(?:\w*Error: )?|\b(?:status|code|http|errno|signal|responded|returned|answered)(?: with)?\W{1,3})$/i
+  /(?:^(?:\w*Error: )?|\b(?:status|code|http|smtp|ftp|sqlstate|errno|signal|responded|returned|answered)(?: with)?\W{1,3})$/i
 
 /** Returns a reason without its stack frames, ids and addresses. It is equal for the failures of one cause. */
 export function reasonGroupOf(reason: string): string {

@@ -163,6 +163,9 @@ const ReadingLine = Type.Object({
       description: 'the topic that `next` refers to. A later topic with the same name has another id',
     }),
   ),
+  partitions: Type.Optional(
+    Type.Integer({ description: 'with topicId: how many partitions that topic has' }),
+  ),
   backTo: Type.Optional(
     Type.Integer({
       description: 'with newestFirst: all records after this time were looked at, in epoch milliseconds',
@@ -198,10 +201,12 @@ export const ReadLine = Type.Union([
 export type ReadLine = Static<typeof ReadLine>
 
 /**
- * A record that is to be written. Lines that were read can be written again: if a line has an `offset`, its key decides the partition, and its
- * `partition` does not count.
+ * A record that is to be written. Lines that were read can be written again: one with an `offset` keeps its `partition` only if the topic has as
+ * many `partitions` as the one that it comes from. Otherwise its key decides.
  */
-export type NewRecordLine = Partial<Omit<RecordLine, 'unreadable' | 'cut' | 'decoded'>>
+export type NewRecordLine = Partial<Omit<RecordLine, 'unreadable' | 'cut' | 'decoded'>> & {
+  readonly partitions?: number
+}
 
 export const RecordWriteQuery = Type.Object({
   ticket: Type.Optional(

@@ -166,6 +166,12 @@ export type RepeatList = Static<typeof RepeatList>
 export const RepeatsQuery = Type.Object(
   {
     name: Type.Optional(KnownName),
+    search: Type.Optional(
+      Type.String({
+        maxLength: 1_000,
+        description: 'only those with this text in their names, in any case of letters',
+      }),
+    ),
     queue: Owner,
     after: Type.Optional(whole('the `next` of the page before')),
     limit: Type.Optional(positive('the maximum number in the response. Left out: 1000', 1_000)),

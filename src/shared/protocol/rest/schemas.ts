@@ -6,6 +6,7 @@ import { ExpandIsr } from './isr-schemas.ts'
 import { MinIsrNotes } from './move-schemas.ts'
 import { MetadataProcess } from './node-schemas.ts'
 import { read, wait } from './queries.ts'
+import { DRAIN_STATES } from './texts/drain-text.ts'
 
 /**
  * The bodies of the REST contract. One definition gives the TypeScript type, the check of requests and the OpenAPI document. Bodies that users send
@@ -357,7 +358,13 @@ export const BrokerSchema = Type.Object({
   statusReason: Type.String(),
   statusSince: Time,
   drain: Nullable(
-    Type.Object({ mode: Type.String(), since: Time, leaders: Type.Integer(), replicas: Type.Integer() }),
+    Type.Object({
+      mode: Type.String(),
+      since: Time,
+      leaders: Type.Integer(),
+      replicas: Type.Integer(),
+      state: Type.Optional(Type.Enum([...DRAIN_STATES])),
+    }),
   ),
   health: Nullable(Type.Record(Type.String(), Type.Unknown())),
   brokerEpoch: Version,

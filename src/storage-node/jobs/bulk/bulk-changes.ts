@@ -131,6 +131,7 @@ export class BulkChanges {
     if (step.boundary !== undefined && known === undefined) walk.awaited = null
     const stepped = {
       boundary,
+      now: this.#store.schedule.now,
       tally: step.tally,
       left: 0,
       spared: 0,

@@ -1,9 +1,10 @@
 // Which jobs a purge, a bulk retry or a bulk removal takes. Its leader selects them once, and judges each when it comes to it.
 
-import type { Boundary, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { Boundary, Shown, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
+import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
+import { PHASES_OF, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
-import { isCancelled, isFinished, type Status } from '../rules/status.ts'
+import { isCancelled, isFinished, originOf, type Status } from '../rules/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, waitsForKey: boolean): Phase {
@@ -27,17 +28,37 @@ export function wasThereAt({ serial, dataAt, revision }: Status, { offset, seque
   return serial === undefined ? dataAt < offset || revision > 0 : serial <= sequence
 }
 
+/** True for a job that was an unread event when the count was shown. */
+function wasUnreadAt(status: Status, { ends = [] }: Shown): boolean {
+  const origin = originOf(status)
+  return origin !== undefined && origin.offset < (ends[origin.partition] ?? 0)
+}
+
+/** False: the job may have come to match since the count was shown, by a new state or a new reason. */
+function hasMatchedSince(status: Status, { phases, filter = {} }: Wanted, { at }: Shown): boolean {
+  const failedAt = lastSetbackOf(status)?.at ?? 0
+  if ((filter.reason ?? filter.reasonGroup ?? filter.search) !== undefined && failedAt > at) return false
+  // Between the unfinished states jobs move all the time. Who takes all of those means such a job too.
+  if (PHASES_OF.unfinished.every(one => phases.includes(one)))
+    return !isFinished(status) || status.finishedAt <= at || phases.includes('completed')
+  return Math.max(failedAt, status.startedAt ?? 0, status.finishedAt ?? 0) <= at
+}
+
+function wasCounted(status: Status, wanted: Wanted, boundary: Boundary): boolean {
+  const { shown } = boundary
+  if (shown === undefined) return wasThereAt(status, boundary)
+  return (
+    (wasThereAt(status, boundary) || wasUnreadAt(status, shown)) && hasMatchedSince(status, wanted, shown)
+  )
+}
+
 /** `spared`: a job scheduler of BullMQ would end without this job; in a retry, it is cancelled. */
 export type Verdict = 'taken' | 'spared' | 'left'
 
 /** Judges a job by all but the filter of a change. */
-export function verdictOn(
-  status: Status,
-  phase: Phase,
-  { action, phases }: Wanted,
-  boundary: Boundary,
-): Verdict {
-  if (!phases.includes(phase) || !wasThereAt(status, boundary)) return 'left'
+export function verdictOn(status: Status, phase: Phase, wanted: Wanted, boundary: Boundary): Verdict {
+  const { action, phases } = wanted
+  if (!phases.includes(phase) || !wasCounted(status, wanted, boundary)) return 'left'
   if (action === 'retry' && isCancelled(status)) return 'spared'
   // A job that has failed again since its retry would be retried for ever.
   if (action === 'retry') return Math.abs(status.turn) <= boundary.sequence ? 'taken' : 'left'

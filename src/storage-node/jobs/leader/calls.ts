@@ -107,8 +107,8 @@ export const LEADER_CALLS = {
     return true
   }),
   cursor: call(messages.showCursor, ({ dispatch }) => dispatch.subscription.committed()),
-  skipUnread: call(messages.skipUnread, ({ dispatch }, { filter }) =>
-    skipUnread(dispatch.subscription, filter),
+  skipUnread: call(messages.skipUnread, ({ dispatch }, { filter, before }) =>
+    skipUnread(dispatch.subscription, filter, before),
   ),
   replay: call(messages.replayEvents, ({ dispatch }, { body }) => replay(dispatch.subscription, body)),
 

@@ -44,7 +44,7 @@ async function pageOf(led: LedSchedule, request: Request): Promise<RepeatList> {
       if (request.name === undefined) list.next = lastHash
       break
     }
-    list.repeats.push(one.view)
+    if (one.view.name.toLowerCase().includes(request.search?.toLowerCase() ?? '')) list.repeats.push(one.view)
     bytes += one.bytes
     lastHash = one.hash
   }

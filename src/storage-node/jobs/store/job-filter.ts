@@ -27,15 +27,16 @@ export type JobTest = ((job: Searched) => boolean) & {
 
 /** Null: the filter is empty. Throws if `where` cannot be read. */
 export function jobTestOf(filter: DeadFilter = {}): JobTest | null {
-  const { jobName, reason, search, where } = filter
+  const { jobName, reason, reasonGroup, search, where } = filter
   const key = wantedKeyOf(filter)
-  const isOnlyKey = (jobName ?? reason ?? search ?? where) === undefined
+  const isOnlyKey = (jobName ?? reason ?? reasonGroup ?? search ?? where) === undefined
   if (isOnlyKey && key === null) return null
   const matches = where === undefined ? () => true : matcherOf(where)
   const test = (job: Searched): boolean =>
     (key === null || (job.key !== null && key.is(job.key))) &&
     (jobName === undefined || job.name === jobName) &&
     (reason === undefined || hasReason(job, reason)) &&
+    (reasonGroup === undefined || reasonGroupOf(job.reason) === reasonGroup) &&
     (search === undefined || hasText(job, search)) &&
     matches(job.isDecoded ? (job.value?.toString() ?? null) : job.value)
   return Object.assign(test, { keyHash: key?.hash, isOnlyKey })

@@ -30,6 +30,7 @@ const PURGES_LENGTH_MAX = 100_000
 export async function skipUnread(
   subscription: Subscription,
   filter: DeadFilter | undefined,
+  upTo?: readonly number[],
 ): Promise<number> {
   const { store, cursor, topics, parked } = subscription
   requireSupport(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'to purge unread events needs')
@@ -40,13 +41,18 @@ export async function skipUnread(
       'LEADER_NOT_AVAILABLE',
       `${store.queue} is still taking over the jobs that were in its topic, and waits for those that run there. Try again`,
     )
-  const stable = await topics.offsetsAt(topic, 'committed')
-  const ends = await topics.offsetsAt(topic, 'end')
+  const within = (offsets: readonly number[]): number[] =>
+    offsets.map((offset, i) => (upTo === undefined ? offset : Math.min(offset, upTo[i] ?? 0)))
+  const stable = within(await topics.offsetsAt(topic, 'committed'))
+  const present = await topics.offsetsAt(topic, 'end')
+  const ends = within(present)
+  // Without a filter all parked events would go, also those behind `upTo`.
+  const matching = filter ?? (present.some((end, i) => end > ends[i]!) ? {} : undefined)
   await parked.ready()
   let parkedEvents = 0
   const before = await change(subscription, topic, latest => {
     parkedEvents = sumOf(parked.counts(latest.next.length).parked)
-    const all = purged(latest, ends, filter, store.rules.subscription!.keyBy)
+    const all = purged(latest, ends, matching, store.rules.subscription!.keyBy)
     const next = withoutPassedPurges(all, purge => parked.awaits(purge))
     if (JSON.stringify(next.purges).length <= PURGES_LENGTH_MAX) return next
     throw new DmqError(

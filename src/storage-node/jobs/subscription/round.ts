@@ -38,8 +38,10 @@ type Taken = { readonly added: number; readonly isHeldUp: boolean }
 
 const TESTS = new WeakMap<DeadFilter, JobTest>()
 
+const TAKES_ALL: JobTest = Object.assign(() => true, { keyHash: undefined, isOnlyKey: false })
+
 function testOf(filter: DeadFilter): JobTest {
-  if (!TESTS.has(filter)) TESTS.set(filter, jobTestOf(filter)!)
+  if (!TESTS.has(filter)) TESTS.set(filter, jobTestOf(filter) ?? TAKES_ALL)
   return TESTS.get(filter)!
 }
 

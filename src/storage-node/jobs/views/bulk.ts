@@ -1,6 +1,6 @@
 // One request of a purge, a bulk retry or a bulk removal. The leader selects the jobs once, and takes them in steps.
 
-import Type, { type Static } from 'typebox'
+import Type, { type Static, type TSchema } from 'typebox'
 import { Check } from 'typebox/value'
 import { counted } from '../../../shared/base/counted.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
@@ -13,6 +13,7 @@ import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { PHASES } from '../../../shared/protocol/rest/job-phases.ts'
 import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
+import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { parsedJson } from '../../../shared/where/comparison.ts'
 import type { Stepped } from '../bulk/bulk-changes.ts'
 import { jobTestOf } from '../store/job-filter.ts'
@@ -29,6 +30,8 @@ export type BulkRequest = {
   readonly phases: readonly Phase[]
   readonly filter?: DeadFilter | undefined
   readonly isDryRun?: boolean | undefined
+  /** Of a dry run: only the jobs that it has counted are taken. */
+  readonly asOf?: string | undefined
 }
 
 /** What one request has done. */
@@ -44,6 +47,8 @@ export type BulkPage = {
   readonly staysParked?: number
   readonly relatives: readonly Relatives[]
   readonly pending?: Pending | undefined
+  /** The first response of a dry run has it. */
+  readonly asOf?: string
   readonly next: string | null
 }
 
@@ -58,12 +63,20 @@ export async function changeMany(queue: QueueJobs, request: BulkRequest, after?:
   const { action, phases, filter, isDryRun = false } = request
   const hasFilter = jobTestOf(filter) !== null
   const wanted = { action, phases: [...phases], ...(hasFilter && { filter: filter! }) }
-  if (after !== undefined) return goOn(queue, { wanted, isDryRun }, cursorIn(after), NOTHING)
+  if (after !== undefined) return goOn(queue, { wanted, isDryRun }, parsed(Cursor, after, NO_CURSOR), NOTHING)
   if (isDryRun && !hasFilter) return previewAll(queue, wanted)
 
+  const counted = request.asOf === undefined ? undefined : parsed(Boundary, request.asOf, NO_BOUNDARY)
+  const takesUnread = takesUnreadIn(queue, wanted)
+  const view = isDryRun && takesUnread ? await viewOfQueue(queue) : undefined
   // Before the selection, so that no event becomes a job in between.
   const unread =
-    action === 'retry' || !phases.includes('available') ? 0 : await skipUnread(queue, wanted, isDryRun)
+    isDryRun || !takesUnread
+      ? (view?.unread ?? 0)
+      : await queue.ask('skipUnread', {
+          ...(wanted.filter && { filter: wanted.filter }),
+          ...(counted?.shown?.ends && { before: counted.shown.ends }),
+        })
   const leavesParked = action !== 'retry' && phases.includes('blocked') && !phases.includes('available')
   const staysParked = leavesParked ? ((await viewOfQueue(queue)).subscription?.parkedBlocked ?? 0) : 0
   const skipped = {
@@ -71,27 +84,34 @@ export async function changeMany(queue: QueueJobs, request: BulkRequest, after?:
     ...(staysParked > 0 && { staysParked }),
     ...(unread > 0 && (hasFilter ? { unread } : { tally: { available: unread } })),
   }
-  const { cursor, left } = await select(queue, { wanted, isDryRun })
-  if (left > JOBS_IN_FIRST_REQUEST) return { ...skipped, left, next: textOf(cursor) }
-  return left === 0 ? skipped : goOn(queue, { wanted, isDryRun }, cursor, skipped)
+  const { cursor: own, left, now } = await select(queue, { wanted, isDryRun })
+  const cursor = { ...own, boundary: counted ?? own.boundary }
+  const first = { ...skipped, ...(isDryRun && { asOf: asOfText(own, now, view) }) }
+  if (left > JOBS_IN_FIRST_REQUEST) return { ...first, left, next: textOf(cursor) }
+  return left === 0 ? first : goOn(queue, { wanted, isDryRun }, cursor, first)
 }
 
 type Change = { readonly wanted: Wanted; readonly isDryRun: boolean }
 
-async function skipUnread(queue: QueueJobs, { filter }: Wanted, isDryRun: boolean): Promise<number> {
-  if (subscribedTopicOf(queue.access.node.image, queue.name) === undefined) return 0
-  return isDryRun
-    ? ((await viewOfQueue(queue)).unread ?? 0)
-    : queue.ask('skipUnread', filter ? { filter } : {})
+function takesUnreadIn(queue: QueueJobs, { action, phases }: Wanted): boolean {
+  const hasTopic = subscribedTopicOf(queue.access.node.image, queue.name) !== undefined
+  return hasTopic && action !== 'retry' && phases.includes('available')
+}
+
+/** `view`: of a change that takes unread events. */
+function asOfText({ boundary }: Cursor, at: number, view: QueueView | undefined): string {
+  const ends: number[] = []
+  for (const { partition, end } of view?.partitions ?? []) ends[partition] = end ?? 0
+  return textOf({ ...boundary, shown: { at, ...(view && { ends: Array.from(ends, end => end ?? 0) }) } })
 }
 
 async function select(
   queue: QueueJobs,
   change: Change,
-): Promise<{ readonly cursor: Cursor; readonly left: number }> {
+): Promise<{ readonly cursor: Cursor; readonly left: number; readonly now: number }> {
   const id = queue.access.jobs.leaders.newCall()
-  const { boundary, left } = await queue.ask('changeMany', { ...change, id, tally: {} })
-  return { cursor: { id, boundary, tally: {} }, left }
+  const { boundary, left, now } = await queue.ask('changeMany', { ...change, id, tally: {} })
+  return { cursor: { id, boundary, tally: {} }, left, now }
 }
 
 async function goOn(queue: QueueJobs, change: Change, from: Cursor, before: BulkPage): Promise<BulkPage> {
@@ -126,23 +146,27 @@ async function goOn(queue: QueueJobs, change: Change, from: Cursor, before: Bulk
 
 /** Without a filter the counts of a queue tell what a change would take. Only the flows need a look at the jobs, and get one step. */
 async function previewAll(queue: QueueJobs, wanted: Wanted): Promise<BulkPage> {
+  // Before the counts, so that the change takes no job which they lack.
+  const { cursor, now } = await select(queue, { wanted, isDryRun: true })
   const view = await viewOfQueue(queue)
-  const preview = { ...NOTHING, ...previewOf(view, wanted.action, wanted.phases) }
-  if (wanted.action === 'retry' || view.tracked === undefined) return preview
-  const { cursor } = await select(queue, { wanted, isDryRun: true })
+  const asOf = asOfText(cursor, now, takesUnreadIn(queue, wanted) ? view : undefined)
+  const preview = { ...NOTHING, ...previewOf(view, wanted.action, wanted.phases), asOf }
+  if (wanted.action === 'retry') return preview
   const { left, relatives } = await queue.ask('changeMany', { wanted, isDryRun: true, ...cursor })
   return { ...preview, left, relatives }
 }
 
-function textOf(cursor: Cursor): string {
-  return Buffer.from(JSON.stringify(cursor)).toString('base64url')
+function textOf(value: Cursor | Boundary): string {
+  return Buffer.from(JSON.stringify(value)).toString('base64url')
 }
 
-function cursorIn(text: string): Cursor {
-  const cursor = parsedJson(Buffer.from(text, 'base64url').toString())
-  if (Check(Cursor, cursor)) return cursor
-  throw new DmqError(
-    'INVALID_REQUEST',
-    'after is not the `next` of this change. Pass that unchanged, or leave it out to begin again',
-  )
+const NO_CURSOR =
+  'after is not the `next` of this change. Pass that unchanged, or leave it out to begin again'
+const NO_BOUNDARY =
+  'asOf is not that of a dry run. Pass that unchanged, or leave it out to take all that match now'
+
+function parsed<Schema extends TSchema>(schema: Schema, text: string, fault: string): Static<Schema> {
+  const value = parsedJson(Buffer.from(text, 'base64url').toString())
+  if (Check(schema, value)) return value
+  throw new DmqError('INVALID_REQUEST', fault)
 }

@@ -96,13 +96,15 @@ class FlowWalk {
   }
 
   #placeOf(queue: string, id: string, level: number) {
-    const isBullmq = isQueueOfBullmq(queue, shareRulesOf(this.#access.node.image.cluster, queue))
+    const rules = shareRulesOf(this.#access.node.image.cluster, queue)
+    const isBullmq = isQueueOfBullmq(queue, rules)
     return {
       queue,
       id,
       level,
       displayName: isBullmq ? displayNameOf(queue) : queue,
       isAwaited: false,
+      ...(rules.isPaused && { isQueuePaused: true }),
       shownChildren: 0,
     }
   }

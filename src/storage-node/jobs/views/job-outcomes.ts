@@ -13,7 +13,7 @@ import type { QueueJobs } from './queue-jobs.ts'
 import { leaderFactsOf } from './queue-view.ts'
 import type { RecordAccess } from './record-access.ts'
 
-type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason'>
+type Outcome = Pick<Outcomes['jobs'][number], 'outcome' | 'reason' | 'runId'>
 
 const AT_ONCE = 8
 const REPEATS_AT_ONCE = 1_000
@@ -38,8 +38,9 @@ export async function outcomesOf(
     if (!isRun(position) && offset >= cursor!.next[partition]!) return UNFINISHED
     const [job] = await (isRun(position) ? queue.find(run!) : queue.findAt(position))
     if (job === undefined) return mayDropDead ? NOT_KNOWN : { outcome: 'done', reason: null }
-    if (job.phase === 'dead') return { outcome: 'dead', reason: job.reason }
-    return job.phase === 'completed' ? { outcome: 'done', reason: null } : UNFINISHED
+    const named = isRun(position) && job.runId !== undefined && { runId: job.runId }
+    if (job.phase === 'dead') return { outcome: 'dead', reason: job.reason, ...named }
+    return { outcome: job.phase === 'completed' ? 'done' : 'unfinished', reason: null, ...named }
   }
 
   const outcomes = new Map<Position, Outcome>()

@@ -163,8 +163,12 @@ export class Dispatch {
     const { promise, resolve, reject } = Promise.withResolvers<Taken>()
     // Its request may have failed with its transaction, and no longer wait for this.
     promise.catch(() => {})
-    const served = (isStored: boolean): void =>
-      isStored ? resolve(taken) : reject(new NotLeaderOrNotReady())
+    const served = (isStored: boolean): void => {
+      if (!isStored) return reject(new NotLeaderOrNotReady())
+      // A worker of BullMQ whose limiter is full sleeps, and has no request open meanwhile.
+      if (taken.heldMs > 0) this.#idle.waits(take.worker, this.#store.broker.clock.monotonic() + taken.heldMs)
+      resolve(taken)
+    }
     return { asker: { take, call, omitsHeaders, taken, waits, served, isOver: false }, served: promise }
   }
 

@@ -23,11 +23,8 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
   const phases = phasesToChange(action, body.state)
   const open = action === 'purge' && jobTestOf(filter) === null ? openToPurge : openToChangeMany
   const queue = open(context, call, phases)
-  const { tally, spared, left, unread, staysParked, relatives, idTaken, pending, next } = await changeMany(
-    queue,
-    { action, phases, filter, isDryRun },
-    after,
-  )
+  const { tally, spared, left, unread, staysParked, relatives, idTaken, pending, asOf, next } =
+    await changeMany(queue, { action, phases, filter, isDryRun, asOf: body.asOf }, after)
   const counts = purgedOf(tally, phases)
   const flows = {
     relatives: visibleRelatives(context.security.accessOf(caller), relatives),
@@ -44,6 +41,7 @@ export const handleChangeJobs = storageEndpoint(routes.changeJobsAtStorage, asyn
     ...(idTaken > 0 && { staysDead: { idTaken } }),
     ...(action === 'retry' && spared > 0 && { spared: 0, cancelled: spared }),
     ...(pending && { pending }),
+    ...(asOf !== undefined && { asOf }),
     next,
   }
 })

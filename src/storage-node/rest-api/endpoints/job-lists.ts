@@ -25,7 +25,12 @@ export const handleSearchJobs = storageEndpoint(routes.searchJobsAtStorage, asyn
     after: query.after,
     limit: query.limit ?? LIMIT,
   })
-  return { ...page, jobs: jobs.map(({ job }) => listedJob(context, caller, queue, job)) }
+  const hiddenStates = PHASES_OF[query.state ?? 'all'].filter(phase => !phases.includes(phase))
+  return {
+    ...page,
+    ...(hiddenStates.length > 0 && { hiddenStates }),
+    jobs: jobs.map(({ job }) => listedJob(context, caller, queue, job)),
+  }
 })
 
 export const handleShowOldestJobs = storageEndpoint(routes.showOldestJobsAtStorage, async (context, call) => {

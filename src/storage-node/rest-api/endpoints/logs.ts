@@ -1,6 +1,7 @@
 import { timeOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { LogsAnswer } from '../../../shared/protocol/rest/log-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { lastWriteOf } from '../../broker/led-figures.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { ledHere, storageEndpoint } from '../context.ts'
 
@@ -29,7 +30,7 @@ async function sizeOf(held: LocalPartition) {
   // A batch that cannot be read has no known time; all else is known.
   const last = held.end === startOffset ? null : await lastBatch(held)
   const isEvicted = held.end > startOffset && held.end === held.localStart
-  const time = isEvicted ? held.newestTime : last && timeOf(last)
+  const time = isEvicted ? held.newestTime : last && lastWriteOf(held, timeOf(last))
   const { tierRow: row, uploadLagBytes } = held
   const tiered = uploadLagBytes !== null && {
     localStartOffset: held.localStart,

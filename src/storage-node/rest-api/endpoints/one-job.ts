@@ -50,6 +50,9 @@ async function act(
   const job = await queue.findOne(body)
   if (job.phase === 'scheduled' || job.phase === 'completed')
     requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(queue.name))])
-  const changed = await queue.act(job, action, job.status.children && reachOf(context, caller))
+  const changed =
+    (body.ifState ?? job.phase) === job.phase
+      ? await queue.act(job, action, job.status.children && reachOf(context, caller))
+      : { isChanged: false }
   return { job: visibleJob(context, caller, queue, job), ...changed }
 }

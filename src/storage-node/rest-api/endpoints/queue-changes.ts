@@ -8,9 +8,11 @@ import { QUEUES_KNOW_THEIR_DATABASE, supports } from '../../../shared/metadata/f
 import { bullmqDbIn } from '../../../shared/metadata/share-config.ts'
 import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
+import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Call } from '../../../shared/rest/endpoint.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Changed, ChangeRequest, PassedOnRoute } from '../../node/client-changes.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
@@ -52,14 +54,17 @@ function pausing(
   route: typeof routes.pauseQueue | typeof routes.resumeQueue,
 ) {
   return storageEndpoint(atStorage, (context, call) => {
-    const key = call.headers['idempotency-key']
-    const request = requestOf(route, { params: { groupId: groupIn(call) } })
-    return passOn(context, {
-      ...request,
-      ...(typeof key === 'string' && { headers: { 'idempotency-key': key } }),
-      caller: call.caller,
-    })
+    return passOn(context, withKeyOf(call, requestOf(route, { params: { groupId: groupIn(call) } })))
   })
+}
+
+/** With the caller's key, a change that arrives after its own repeat does not undo a later one. */
+function withKeyOf<Request extends RestRequest>(
+  { headers, caller }: Pick<Call, 'headers' | 'caller'>,
+  request: Request,
+) {
+  const key = headers['idempotency-key']
+  return { ...request, ...(typeof key === 'string' && { headers: { 'idempotency-key': key } }), caller }
 }
 
 export const handlePassOnPause = pausing(routes.pauseQueueAtStorage, routes.pauseQueue)
@@ -72,9 +77,8 @@ export const handlePassOnPurge = storageEndpoint(routes.purgeQueueAtStorage, (co
 })
 
 export const handlePassOnLimits = storageEndpoint(routes.limitQueueAtStorage, (context, call) => {
-  const { body, caller } = call
-  const request = requestOf(routes.limitQueue, { params: { groupId: groupIn(call) }, body })
-  return passOn(context, { ...request, caller })
+  const request = requestOf(routes.limitQueue, { params: { groupId: groupIn(call) }, body: call.body })
+  return passOn(context, withKeyOf(call, request))
 })
 
 async function passOn<R extends PassedOnRoute>(

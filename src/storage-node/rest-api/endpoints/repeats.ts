@@ -37,9 +37,9 @@ type Named = Call<
 >
 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
-  const { name, after = -1, limit = LIMIT } = call.query
+  const { name, search, after = -1, limit = LIMIT } = call.query
   const schedule = logIn(context, { params: call.params, body: call.query })
-  const page = await listOf(context, schedule, { name, after, limit })
+  const page = await listOf(context, schedule, { name, search, after, limit })
   const list = { ...page, takesQueue: true }
   const read = onTopic('READ', schedule.name)
   if (!context.security.accessOf(call.caller).sees(read))

@@ -12,6 +12,7 @@ const group: KnownGroup = {
   members: [member],
   offsets: [read],
   uncommitted: 0,
+  now: 2e12,
 }
 
 /** Returns each finding with its causes, as text. */

@@ -210,7 +210,7 @@ test('explain group: a loss or a near one is never healthy, with members or with
   for (const members of [[], [member]]) {
     const codes = (more: object) =>
       explainGroup(
-        { groupId: 'g', state: 'Stable', members, offsets: [read], uncommitted: 0, ...more },
+        { groupId: 'g', state: 'Stable', members, offsets: [read], uncommitted: 0, now: 2e12, ...more },
         () => [],
       ).map(({ code }) => code)
     assert.deepEqual(codes({ losses }), ['DELETED_UNREAD'])

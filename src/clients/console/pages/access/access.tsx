@@ -9,7 +9,8 @@ import { Opener } from '../../parts/dialog.tsx'
 import { NameFilter, Table } from '../../parts/table.tsx'
 import { href, useQuery } from '../../state/route.ts'
 import { Acls, AddAcl } from './acls.tsx'
-import { CreateUser, Users } from './users.tsx'
+import { CreateUser } from './create-user.tsx'
+import { Users } from './users.tsx'
 
 const TABS = { users: 'Users', roles: 'Roles', acls: 'ACLs' }
 
@@ -55,7 +56,7 @@ export function AccessPage(): VNode {
                 is: 'wrap',
                 cell: ({ name, builtIn, acls }) =>
                   builtIn ?? (
-                    <a href={href(['access'], { tab: 'acls', contains: `Role:${name}` })}>
+                    <a href={href(['access'], { tab: 'acls', of: `Role:${name}` })}>
                       what {acls.length} ACLs allow
                     </a>
                   ),
@@ -63,7 +64,8 @@ export function AccessPage(): VNode {
               {
                 title: 'Members',
                 is: 'wrap',
-                cell: ({ members }) => printable(members.slice(0, 50).join(', ')),
+                cell: ({ members }) =>
+                  `${printable(members.slice(0, 50).join(', '))}${members.length > 50 ? ` and ${members.length - 50} more` : ''}`,
               },
             ]}
           />

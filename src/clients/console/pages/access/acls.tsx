@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -16,11 +17,11 @@ import { aclCommand } from '../../../../shared/security/acl-commands.ts'
 import { allowing } from '../../../../shared/security/application-acls.ts'
 import { write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Empty, Problem } from '../../parts/basics.tsx'
+import { Empty, Problem, sentence } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Choice, Field, useFields } from '../../parts/fields.tsx'
 import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
-import { useQuery } from '../../state/route.ts'
+import { hrefWith, useQuery } from '../../state/route.ts'
 
 const TYPES = { TOPIC: 'topic', GROUP: 'group', TRANSACTIONAL_ID: 'transactional id', CLUSTER: 'the cluster' }
 
@@ -32,10 +33,15 @@ function resourceOf({ resourceType, patternType, resourceName }: Acl): string {
 
 export function Acls({ mayChange }: { readonly mayChange: boolean }): VNode {
   const { data, error } = useRead(requestOf(routes.listAcls), 'version')
-  const text = useQuery().contains?.toLowerCase() ?? ''
+  const { contains = '', of } = useQuery()
+  const text = contains.toLowerCase()
   const skip = useSkip()
   const acls =
-    data?.acls.filter(acl => `${acl.principal} ${acl.resourceName}`.toLowerCase().includes(text)) ?? []
+    data?.acls.filter(
+      acl =>
+        (of ?? acl.principal) === acl.principal &&
+        `${acl.principal} ${acl.resourceName}`.toLowerCase().includes(text),
+    ) ?? []
   const columns: Column<Acl>[] = [
     { title: 'Principal', is: 'key', cell: ({ principal }) => printable(principal) },
     {
@@ -50,8 +56,13 @@ export function Acls({ mayChange }: { readonly mayChange: boolean }): VNode {
   return (
     <>
       <Problem error={error} />
+      {of !== undefined && (
+        <p>
+          Only those of {printable(of)}. <a href={hrefWith({ of: null, skip: null })}>Show all</a>
+        </p>
+      )}
       {data !== null && acls.length === 0 && (
-        <Empty>{text === '' ? 'There is no ACL yet.' : 'No ACL names this.'}</Empty>
+        <Empty>{text === '' && of === undefined ? 'There is no ACL yet.' : 'No ACL names this.'}</Empty>
       )}
       {acls.length > 0 && (
         <Table label="ACLs" columns={columns} rows={acls.slice(skip, skip + PAGE_ROWS)} keyOf={aclKey} />
@@ -96,14 +107,25 @@ export function AddAcl({ close }: Closable): VNode {
     name,
   )
   const acl = { ...rule, permission: fields.permission as Acl['permission'] }
+  const [warnings, setWarnings] = useState<readonly string[]>([])
+  const run = async (): Promise<void> => {
+    const { warnings: told = [] } = await write(routes.addAcls, { body: { acls: [acl] } })
+    if (told.length === 0) close()
+    else setWarnings(told)
+  }
+  if (warnings.length > 0)
+    return (
+      <Dialog title="The ACL is added" close={close}>
+        {warnings.map(text => (
+          <p key={text} class="notice" role="alert">
+            {sentence(text)}
+          </p>
+        ))}
+      </Dialog>
+    )
   return (
     <Dialog title="Add an ACL" close={close}>
-      <ActionForm
-        verb="Add"
-        command={aclCommand('add', acl)}
-        isReady={who !== '' && name !== ''}
-        run={() => write(routes.addAcls, { body: { acls: [acl] } }).then(close)}
-      >
+      <ActionForm verb="Add" command={aclCommand('add', acl)} isReady={who !== '' && name !== ''} run={run}>
         <Field label="Principal" hint="a user, or Role:name" {...bind('who')} />
         <div class="row">
           <Choice label="Rule" choices={{ ALLOW: 'allow', DENY: 'deny' }} {...bind('permission')} />

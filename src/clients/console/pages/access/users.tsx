@@ -5,14 +5,15 @@ import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { UserList, UserView } from '../../../../shared/protocol/rest/security-schemas.ts'
-import { applicationAcls } from '../../../../shared/security/application-acls.ts'
 import { ofUser, write } from '../../api/client.ts'
+import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Copy, Empty, Problem, Time } from '../../parts/basics.tsx'
+import { Empty, Mark, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
-import { Choice, Field, useFields } from '../../parts/fields.tsx'
+import { Choice, useFields } from '../../parts/fields.tsx'
 import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { href, useQuery } from '../../state/route.ts'
+import { OwnSecret, Secret } from './secret.tsx'
 
 type User = UserList['users'][number]
 type WithRoles = { readonly roles: readonly string[] }
@@ -27,7 +28,7 @@ export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: bo
       title: 'User',
       is: 'long',
       cell: ({ name }) => (
-        <a data-row href={href(['access'], { tab: 'acls', contains: `User:${name}` })}>
+        <a data-row href={href(['access'], { tab: 'acls', of: `User:${name}` })}>
           {printable(name)}
         </a>
       ),
@@ -35,8 +36,13 @@ export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: bo
     { title: 'Roles', is: 'key', cell: user => user.roles.join(', ') },
     {
       title: 'Logs in by',
-      is: 'wide',
-      cell: ({ mechanisms }) => mechanisms.join(', ') || 'certificate or issuer',
+      is: 'wrap',
+      cell: ({ mechanisms, isDisabled, isRotating }) =>
+        isDisabled ? (
+          <Mark look="AT_RISK">disabled</Mark>
+        ) : (
+          `${mechanisms.join(', ') || 'certificate or issuer'}${isRotating ? ', with two secrets' : ''}`
+        ),
     },
     { title: 'Created', is: 'number wide', cell: ({ createdAt }) => <Time at={createdAt} ago /> },
   ]
@@ -67,6 +73,16 @@ export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: bo
 
 function UserActions({ user, roles }: WithRoles & { readonly user: User }): VNode {
   const { name } = user
+  const isOwn = useSession().principal === `User:${name}`
+  // Another administrator changes one's roles or deletes one, so that nobody locks themselves out.
+  if (isOwn)
+    return (
+      <div class="tools end">
+        <Opener label="New secret" name={`for ${name}`}>
+          {close => <OwnSecret user={user} close={close} />}
+        </Opener>
+      </div>
+    )
   return (
     <div class="tools end">
       <Opener label="Roles" name={`of ${name}`}>
@@ -129,68 +145,9 @@ function NewSecret({ name, close }: Closable & { readonly name: string }): VNode
           confirm={name}
           run={run}
         >
-          <p>
-            The old one is invalid from then on, and the connections of this user end. To change your own, use
-            the command.
-          </p>
+          <p>The old one is invalid from then on, and the connections of this user end.</p>
         </ActionForm>
       )}
     </Dialog>
-  )
-}
-
-export function CreateUser({ roles, close }: Closable & WithRoles): VNode {
-  const [fields, bind] = useFields({ name: '', role: '', produce: '', consume: '' })
-  const [made, setMade] = useState<UserView | null>(null)
-  const name = fields.name.trim()
-  const [produce = [], consume = []] = [fields.produce, fields.consume].map(text =>
-    text.split(/[\s,]+/).filter(Boolean),
-  )
-  const user = {
-    name,
-    roles: fields.role === '' ? [] : [fields.role],
-    acls: applicationAcls(`User:${name}`, { produce, consume }),
-  }
-  const command = commandLine('user create', [name], {
-    '--role': fields.role,
-    '--produce': produce,
-    '--consume': consume,
-  })
-  return (
-    <Dialog title="Create a user" close={close}>
-      {made !== null ? (
-        <Secret user={made} />
-      ) : (
-        <ActionForm
-          verb="Create"
-          command={command}
-          isReady={name !== ''}
-          run={async () => setMade(await write(routes.createUser, { body: user }))}
-        >
-          <div class="row">
-            <Field label="Name" {...bind('name')} />
-            <Choice
-              label="Role"
-              choices={{ '': 'none', ...Object.fromEntries(roles.map(role => [role, role])) }}
-              {...bind('role')}
-            />
-          </div>
-          <Field label="Writes the topics" hint="bills.*" {...bind('produce')} />
-          <Field label="Reads the topics" hint="orders, payments" {...bind('consume')} />
-        </ActionForm>
-      )}
-    </Dialog>
-  )
-}
-
-function Secret({ user: { name, secret = '' } }: { readonly user: UserView }): VNode {
-  return (
-    <>
-      <p role="status">This is the secret of {printable(name)}. It is shown only now.</p>
-      <div class="command">
-        <code>{secret}</code>
-        <Copy text={secret} label="Copy secret" />
-      </div>
-    </>
   )
 }

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { Overview } from '../../../../shared/protocol/rest/overview-schemas.ts'
+import { drainStateText } from '../../../../shared/protocol/rest/texts/drain-text.ts'
 import { Mark, Time } from '../../parts/basics.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
 import { href } from '../../state/route.ts'
@@ -15,7 +16,12 @@ export function BrokerMark({ broker: { status, fault, drain } }: { readonly brok
       <Mark look={status === 'OFFLINE' ? 'BROKEN' : 'AT_RISK'}>{status.toLowerCase().replace('_', ' ')}</Mark>
     )
   if (fault !== undefined) return <Mark look="AT_RISK">takes no records</Mark>
-  return <Mark look="MOVING">{drain?.mode === 'DECOMMISSION' ? 'decommissioned' : 'drained'}</Mark>
+  const isTrouble = drain?.state === 'STUCK' || drain?.state === 'NEEDED'
+  return (
+    <Mark look={isTrouble ? 'AT_RISK' : 'MOVING'}>
+      {drainStateText(drain?.mode ?? 'DRAIN', drain?.state)}
+    </Mark>
+  )
 }
 
 export function diskText({ diskUsedPercent }: Broker): string {

@@ -4,7 +4,7 @@ import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { write } from '../../api/client.ts'
-import { useOverview } from '../../api/feed.ts'
+import { isSilent, useOverview } from '../../api/feed.ts'
 import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Empty, Facts, Time, Title } from '../../parts/basics.tsx'
@@ -12,6 +12,7 @@ import { Charts } from '../../parts/charts.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Explanation } from '../../parts/findings.tsx'
 import { href } from '../../state/route.ts'
+import { useStore } from '../../state/store.ts'
 import { count, size, UNKNOWN } from '../../text/numbers.ts'
 import { type Broker, BrokerMark, diskText } from './broker-table.tsx'
 import { Moves } from './brokers.tsx'
@@ -49,7 +50,7 @@ export function BrokerPage({ id }: { readonly id: string }): VNode | null {
               titles={{ rate: 'Written', readRate: 'Read', bytes: 'Holds' }}
             />
           </div>
-          {broker.drain !== null && <DrainProgress brokerId={brokerId} />}
+          {broker.drain !== null && <DrainProgress broker={broker} />}
           <Explanation request={requestOf(routes.explainBroker, { params: { brokerId } })} />
           <Facts
             of={{
@@ -105,7 +106,16 @@ function Actions({ broker: { brokerId, drain, status } }: { readonly broker: Bro
   )
 }
 
-function DrainProgress({ brokerId }: { readonly brokerId: number }): VNode | null {
+const ENDINGS = {
+  UNDER_WAY: '',
+  STUCK: 'Stuck.',
+  NEEDED: 'Do not stop it now.',
+  DONE: 'Done: the broker can be stopped.',
+}
+
+/** The state is that of the overview, which has what only the controller hears. */
+function DrainProgress({ broker: { brokerId, drain } }: { readonly broker: Broker }): VNode | null {
+  const isOld = useStore(isSilent)
   const { data } = useRead(requestOf(routes.describeDrain, { params: { brokerId } }))
   if (data === null || data.mode === null) return null
   const [what, { atStart, left }] =
@@ -117,8 +127,8 @@ function DrainProgress({ brokerId }: { readonly brokerId: number }): VNode | nul
         max={atStart || 1}
         value={data.done ? atStart || 1 : data.moved}
       />
-      {count(data.moved)} of {count(atStart)} {what} moved.{' '}
-      {data.done ? 'Done: the broker can be stopped.' : `${count(left)} left.`}
+      {count(data.moved)} of {count(atStart)} {what} moved. {!data.done && `${count(left)} left. `}
+      {!isOld && ENDINGS[drain?.state ?? 'UNDER_WAY']}
     </p>
   )
 }

@@ -5,7 +5,7 @@ import { write } from '../../api/client.ts'
 import { useOverview } from '../../api/feed.ts'
 import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Command, Empty, Title } from '../../parts/basics.tsx'
+import { Command, Cut, Empty, Title } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { PAGE_ROWS, Table } from '../../parts/table.tsx'
 import { count, size } from '../../text/numbers.ts'
@@ -47,6 +47,7 @@ export function BrokersPage(): VNode | null {
           <Command line="dmq storage --help" />
         </Empty>
       )}
+      {isRebalancing && <p class="notice">A rebalance is under way.</p>}
       {partitions.moving + partitions.waitingToMove > 0 && <Moves />}
     </>
   )
@@ -90,6 +91,7 @@ export function Moves(): VNode {
           { title: 'Waits for', is: 'wrap wide', cell: ({ waitsFor }) => waitsFor.join('; ') },
         ]}
       />
+      <Cut shown={PAGE_ROWS} of={moves.length} />
     </>
   )
 }

@@ -5,11 +5,11 @@ import type { PlanSchema } from '../../../../shared/protocol/rest/history-schema
 import type { RebalanceAnswer } from '../../../../shared/protocol/rest/move-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { write } from '../../api/client.ts'
-import { Mark } from '../../parts/basics.tsx'
+import { Cut, Mark } from '../../parts/basics.tsx'
 import type { Closable } from '../../parts/dialog.tsx'
 import { Change, PartitionChanges } from '../../parts/partition-changes.tsx'
 import { PlanDialog } from '../../parts/plan.tsx'
-import { PAGE_ROWS, Table } from '../../parts/table.tsx'
+import { Table } from '../../parts/table.tsx'
 import { count, some } from '../../text/numbers.ts'
 
 export type PlanView = Static<typeof PlanSchema>
@@ -54,6 +54,7 @@ function Outcome({ plan }: { readonly plan: PlanView }): VNode {
       <p>
         <Mark look="BROKEN">{some(partitions.count, 'partition')}</Mark> {text}:{' '}
         {partitions.first.slice(0, 10).join(', ')}
+        {partitions.count > 10 && ` and ${count(partitions.count - 10)} more`}
       </p>
     )
   return (
@@ -94,9 +95,7 @@ function Outcome({ plan }: { readonly plan: PlanView }): VNode {
         />
       )}
       <PartitionChanges label="Partitions that change" changes={changed.first} />
-      {changed.count > changed.first.length && (
-        <p class="faint">And {count(changed.count - changed.first.length)} more.</p>
-      )}
+      <Cut shown={changed.first.length} of={changed.count} />
     </>
   )
 }
@@ -126,7 +125,7 @@ export function RebalancePlan({ close }: Closable): VNode {
             </p>
             <Table
               label="Planned moves"
-              rows={moves.slice(0, PAGE_ROWS)}
+              rows={moves}
               keyOf={({ topic, partition }) => `${topic}-${partition}`}
               columns={[
                 { title: 'Partition', cell: ({ topic, partition }) => `${topic}-${partition}` },

@@ -79,10 +79,12 @@ function Group({ group }: { readonly group: GroupView }): VNode {
   const { groupId, members, offsets, coordinator, lag, lagMs = null, lostOffsets, share } = group
   const skip = useSkip()
   const committed = new Set(offsets.map(({ topic, partition }) => `${topic}-${partition}`))
-  const uncommitted = members
+  const assigned = members
     .flatMap(({ assignment }) => assignment)
     .flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
-    .filter(name => !committed.has(name))
+  const uncommitted = [...new Set([...assigned, ...(group.uncommitted ?? [])])].filter(
+    name => !committed.has(name),
+  )
   const readerOf = ({ topic, partition }: Offset): string =>
     printable(
       members.find(({ assignment }) =>
@@ -144,7 +146,7 @@ function Group({ group }: { readonly group: GroupView }): VNode {
       )}
       <Pager total={(share?.partitions ?? offsets).length} />
       {offsets.length > 0 && uncommitted.length > 0 && (
-        <p class="faint">
+        <p class="notice">
           Nothing is committed for {printable(uncommitted.slice(0, 20).join(', '))}
           {uncommitted.length > 20 ? ' and more' : ''}. The lag leaves that out.
         </p>

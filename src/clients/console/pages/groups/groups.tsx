@@ -8,7 +8,7 @@ import { useRead } from '../../api/use-read.ts'
 import { Empty, Mark, Problem, Time, Title } from '../../parts/basics.tsx'
 import { type Column, NameFilter, Pager, Table } from '../../parts/table.tsx'
 import { href, useQuery } from '../../state/route.ts'
-import { count, rate, span, UNKNOWN } from '../../text/numbers.ts'
+import { count, rate, some, span, UNKNOWN } from '../../text/numbers.ts'
 import { Silent } from '../topics/topics.tsx'
 
 /** As `explain` has it. */
@@ -28,10 +28,12 @@ export function GroupMark({
   return (lagMs ?? 0) > LAGS_MS ? <Mark look="AT_RISK">lags</Mark> : <Mark look="SERVED">reads</Mark>
 }
 
-function trendOf({ lag, lagRate, committedAt, lostOffsets }: GroupFigures): string {
+function trendOf({ lag, lagRate, committedAt, lostOffsets, members, uncommitted }: GroupFigures): string {
   if (lostOffsets) return `${count(lostOffsets)} deleted unread`
   if (committedAt === null) return 'has committed nothing'
+  if (uncommitted) return `no commit in ${some(uncommitted, 'partition')}`
   if (lag === 0) return 'caught up'
+  if (members === 0) return 'nobody reads'
   if (lag === null || lagRate === null) return UNKNOWN
   if (Math.abs(lagRate) < 0.05) return 'steady'
   return lagRate > 0 ? `grows by ${rate(lagRate)}` : `caught up in ${span((1_000 * lag) / -lagRate)}`
@@ -51,7 +53,12 @@ const COLUMNS: readonly Column<GroupFigures>[] = [
   { title: 'State', sort: 'state', cell: group => <GroupMark {...group} /> },
   { title: 'Members', sort: 'members', is: 'number wide', cell: ({ members }) => count(members) },
   { title: 'Topics', is: 'key wide', cell: ({ topics }) => topics.join(', ') },
-  { title: 'Lag', sort: 'lag', is: 'number', cell: ({ lag }) => count(lag) },
+  {
+    title: 'Lag',
+    sort: 'lag',
+    is: 'number',
+    cell: ({ lag, uncommitted }) => `${count(lag)}${uncommitted ? ' or more' : ''}`,
+  },
   { title: 'Behind', sort: 'lagMs', is: 'number', cell: ({ lagMs }) => span(lagMs) },
   { title: 'Trend', sort: 'lagRate', is: 'wide', cell: trendOf },
   {
@@ -94,7 +101,7 @@ export function GroupList({ topic }: { readonly topic?: string }): VNode {
           </p>
           <p class="faint">
             A group shows when a consumer has joined it. If yours is missing, check its brokers, its topic and
-            its permissions. Share groups are under <a href="#/queues">Queues</a>.
+            its permissions. Queues are under <a href="#/queues">Queues</a>.
           </p>
         </Empty>
       )}

@@ -7,10 +7,9 @@ import type { GroupView, ResetAnswer, ResetBody } from '../../../../shared/proto
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { apiErrorOf, asTyped, ofGroup, send } from '../../api/client.ts'
-import { now } from '../../api/feed.ts'
-import { Problem } from '../../parts/basics.tsx'
+import { Cut, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
-import { Choice, Field, numberIn, TimeField, useFields } from '../../parts/fields.tsx'
+import { Choice, Field, numberIn, TimeField, timeAgo, useFields } from '../../parts/fields.tsx'
 import { Table } from '../../parts/table.tsx'
 import { count, some } from '../../text/numbers.ts'
 
@@ -38,7 +37,7 @@ export function ResetOffsets({
   const [fields, bind] = useFields({
     kind: 'earliest',
     topic: '',
-    time: `${new Date(now.value - 600_000).toISOString().slice(0, 19)}Z`,
+    time: timeAgo(600_000),
     offset: '0',
     shift: '-10',
   })
@@ -47,7 +46,7 @@ export function ResetOffsets({
     kind === 'shift'
       ? { shift: numberIn(shift) }
       : { to: kind === 'time' ? time : kind === 'offset' ? numberIn(offset) : kind }
-  const isMistyped = (kind === 'shift' || kind === 'offset') && typeof numberIn(fields[kind]) === 'string'
+  const fault = faultIn(fields)
   const dryRun = asTyped<ResetBody>({ ...place, ...(topic === '' ? {} : { topics: [topic] }), dryRun: true })
   const asked = JSON.stringify(dryRun)
   // Groups need no controller, so this goes to no other node.
@@ -56,6 +55,7 @@ export function ResetOffsets({
 
   const [last, setLast] = useState<Preview | null>(null)
   useEffect(() => {
+    if (fault !== null) return
     let isCurrent = true
     void reset(dryRun)
       .then(answer => ({ moves: answer.offsets, error: null }))
@@ -79,6 +79,7 @@ export function ResetOffsets({
   })
   const sum = (sign: number): number =>
     moves.reduce((all, { before, after }) => all + Math.max(0, sign * (after - (before ?? after))), 0)
+  const firsts = moves.filter(({ before }) => before === null).length
   const topics = {
     '': 'all that it has read',
     ...Object.fromEntries(offsets.map(one => [one.topic, one.topic])),
@@ -104,15 +105,12 @@ export function ResetOffsets({
           {kind === 'offset' && <Field label="Offset" kind="number" {...bind('offset')} />}
           {kind === 'shift' && <Field label="Records; negative: back" {...bind('shift')} />}
         </div>
-        {isMistyped ? (
-          <p class="problem">A whole number is expected.</p>
-        ) : (
-          <Problem error={last?.error ?? null} />
-        )}
+        {fault !== null ? <p class="problem">{fault}</p> : <Problem error={last?.error ?? null} />}
         {moves.length > 0 && (
           <>
             <p>
               {some(sum(-1), 'offset')} will be read again, and {count(sum(1))} skipped.
+              {firsts > 0 && ` ${some(firsts, 'partition')} without a commit will get one.`}
             </p>
             <Table
               label="Preview"
@@ -128,9 +126,27 @@ export function ResetOffsets({
                 { title: 'New', is: 'number', cell: ({ after }) => <b>{count(after)}</b> },
               ]}
             />
+            <Cut shown={ROWS_MAX} of={moves.length}>
+              All of them are reset.
+            </Cut>
           </>
         )}
       </ActionForm>
     </Dialog>
   )
+}
+
+function faultIn({
+  kind,
+  time,
+  offset,
+  shift,
+}: Readonly<Record<'kind' | 'time' | 'offset' | 'shift', string>>): string | null {
+  if (kind === 'time') return time === '' ? 'The time is not complete.' : null
+  if (kind !== 'offset' && kind !== 'shift') return null
+  const number = numberIn(kind === 'offset' ? offset : shift)
+  if (typeof number === 'string') return 'A whole number is expected.'
+  return kind === 'offset' && number < 0
+    ? 'An offset is 0 or more. To go back, choose "records back or on".'
+    : null
 }

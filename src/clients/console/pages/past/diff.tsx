@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -13,7 +14,7 @@ export function DiffForm(): VNode {
   const [fields, bind] = useFields({ from, to })
   const submit = (event: Event): void => {
     event.preventDefault()
-    go(hrefWith(fields))
+    go(hrefWith({ from: fields.from.trim() || 0, to: fields.to.trim() }))
   }
   return (
     <form class="tools inline" onSubmit={submit}>
@@ -27,8 +28,10 @@ export function DiffForm(): VNode {
 export function Diff({ from, to }: { readonly from: number; readonly to: number }): VNode {
   const { data, error } = useRead(requestOf(routes.showDiff, { query: { from, to } }), 'never')
   const diff = data?.from === from && data.to === to ? data : null
+  const section = useRef<HTMLElement>(null)
+  useEffect(() => void section.current?.scrollIntoView({ block: 'nearest' }), [from, diff === null])
   return (
-    <section aria-label="Difference" class="diff">
+    <section ref={section} aria-label="Difference" class="diff">
       <div class="title">
         <h2>
           From version {from} to {to}

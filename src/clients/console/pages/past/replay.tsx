@@ -112,7 +112,20 @@ function Scene({
       : told
         ? told.controllerId
         : overview.elections.findLast(one => one.version < version)?.leader
-  const brokers = overview.brokers.flatMap(({ brokerId }) => {
+  const changesOf = (some: readonly Step[], brokerId: number) =>
+    some.flatMap(({ statuses = [] }) => statuses.filter(one => one.brokerId === brokerId))
+  const brokers = overview.brokers.flatMap(({ brokerId, status }) => {
+    const then =
+      changesOf(done, brokerId).at(-1)?.after ?? changesOf(steps.slice(at + 1), brokerId)[0]?.before ?? status
+    if ((at === steps.length ? status : then) === 'OFFLINE')
+      return [
+        [
+          `Broker ${brokerId}`,
+          <Mark key="" look="BROKEN">
+            offline
+          </Mark>,
+        ],
+      ]
     const first = steps.find(step => step.brokerId === brokerId)
     if (first === undefined) return []
     const has = done.findLast(step => step.brokerId === brokerId)?.version

@@ -4,7 +4,7 @@ import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { typedRequest } from '../../api/client.ts'
 import { useOverview } from '../../api/feed.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Copy, Empty, Facts, Problem, Tabs, Time, Title } from '../../parts/basics.tsx'
+import { Copy, Cut, Empty, Facts, Problem, Tabs, Time, Title } from '../../parts/basics.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
 import { PartitionChanges } from '../../parts/partition-changes.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
@@ -159,6 +159,7 @@ function EntryDialog({
             }}
           />
           <PartitionChanges label="Changed partitions" changes={entry.partitions} />
+          <Cut shown={entry.partitions.length} of={topic === undefined ? entry.partitionCount : 0} />
           <div class="tools">
             <Copy text={location.href} label="Copy link" />
             {topic === undefined && (

@@ -12,11 +12,11 @@ import { useRead } from '../../api/use-read.ts'
 import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { href } from '../../state/route.ts'
-import { span } from '../../text/numbers.ts'
+import { count, span } from '../../text/numbers.ts'
 import { ACTIONS, type Rights } from './jobs/actions.ts'
 import { ChangeAll } from './jobs/change-all.tsx'
 import { Jobs } from './jobs/jobs.tsx'
-import { ChangeKey, type OfKey } from './keys.tsx'
+import { ChangeKey, KeyState, type OfKey } from './keys.tsx'
 
 type Props = { readonly queue: QueueView; readonly name: string; readonly rights: Rights }
 
@@ -65,7 +65,10 @@ export function KeyPage({ queue, name, rights }: Props): VNode {
         )}
       </Title>
       <Problem error={error} />
-      {view && <Facts of={factsOf(view)} />}
+      {view && <Facts of={factsOf(queue.name, view)} />}
+      {view?.limitedBy === 'dead' && (
+        <p class="notice">Its later jobs wait until the dead one is retried or removed.</p>
+      )}
       {outcome !== '' && (
         <p role="status" class="notice">
           {outcome}
@@ -76,10 +79,11 @@ export function KeyPage({ queue, name, rights }: Props): VNode {
   )
 }
 
-function factsOf(view: KeyView): Record<string, ComponentChildren> {
+function factsOf(queue: string, view: KeyView): Record<string, ComponentChildren> {
   const { lastFailure, oldestMs, settings } = view
   return {
-    State: keyStopText(view) ?? 'active',
+    State: keyStopText(view) === null ? 'active' : <KeyState queue={queue} view={view} />,
+    ...(view.unread && { 'Unread events': `up to ${count(view.unread)}` }),
     ...(oldestMs > 0 && { 'Next job has waited': span(oldestMs) }),
     Settings: keySettingsText(settings) || "the queue's",
     ...(lastFailure && {

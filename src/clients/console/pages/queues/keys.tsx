@@ -4,21 +4,29 @@ import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { KeyView, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
-import { keySettingsText, keyStopText, NO_KEYS } from '../../../../shared/protocol/rest/texts/key-text.ts'
+import {
+  KEY_SETTING_FLAGS,
+  KEY_SETTINGS,
+  keySettingsText,
+  keyStopText,
+  NO_KEYS,
+} from '../../../../shared/protocol/rest/texts/key-text.ts'
 import { ofGroup, queueRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Empty, Problem } from '../../parts/basics.tsx'
+import { Cut, Empty, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
-import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
+import { Choice, changesOf, Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { Table } from '../../parts/table.tsx'
 import { go, href, hrefWith, useQuery } from '../../state/route.ts'
 import { lineOf } from '../../text/content.ts'
 import { count, span } from '../../text/numbers.ts'
+import { keyHref } from './jobs/job-address.ts'
 
 const ORDERS = {
   largest: 'Largest backlogs',
   oldest: 'Oldest backlogs',
   failures: 'Most failures',
+  dead: 'Held by a dead job',
   full: 'Full',
   settings: 'Paused, held or with settings',
 }
@@ -61,6 +69,8 @@ function KeyList({
       ...view,
       name: typeof view.key === 'string' ? `=${view.key}` : `${i}`,
     })) ?? []
+  // A phone has room for the columns of one question.
+  const [ofBacklog, ofFailures] = by === 'failures' || by === 'dead' ? ['wide', ''] : ['', 'wide']
   const actionsOf = (view: KeyView): VNode | false =>
     typeof view.key === 'string' && (
       <Opener label="Change" name={view.key}>
@@ -87,16 +97,16 @@ function KeyList({
             ...(rows.some(one => one.scheduled > 0)
               ? [{ title: 'Scheduled', is: 'number wide', cell: (one: KeyView) => count(one.scheduled) }]
               : []),
-            { title: 'Available', is: 'number', cell: one => count(one.available) },
-            { title: 'Running', is: 'number', cell: one => count(one.running) },
-            { title: 'Retrying', is: 'number wide', cell: one => count(one.retrying) },
-            { title: 'Blocked', is: 'number', cell: one => count(one.blocked) },
+            { title: 'Available', is: `number ${ofBacklog}`, cell: one => count(one.available) },
+            { title: 'Running', is: `number ${ofBacklog}`, cell: one => count(one.running) },
+            { title: 'Retrying', is: `number ${ofFailures}`, cell: one => count(one.retrying) },
+            { title: 'Blocked', is: `number ${ofBacklog}`, cell: one => count(one.blocked) },
             ...(rows.some(one => one.unread !== undefined)
               ? [{ title: 'Unread', is: 'number', cell: (one: KeyView) => count(one.unread ?? 0) }]
               : []),
-            { title: 'Dead', is: 'number wide', cell: one => count(one.dead) },
+            { title: 'Dead', is: `number ${ofFailures}`, cell: one => count(one.dead) },
             { title: 'Oldest', is: 'number wide', cell: one => span(one.oldestMs) },
-            { title: 'State', cell: one => keyStopText(one) },
+            { title: 'State', is: 'wrap', cell: one => <KeyState queue={queue} view={one} /> },
             { title: 'Settings', is: 'wide', cell: one => keySettingsText(one.settings) },
             {
               title: 'Last failure',
@@ -107,9 +117,7 @@ function KeyList({
           ]}
         />
       )}
-      {data && data.total > rows.length && (
-        <p class="faint">{`The first ${LISTED} of ${count(data.total)} keys.`}</p>
-      )}
+      <Cut shown={rows.length} of={data?.total ?? 0} />
     </>
   )
 }
@@ -130,11 +138,7 @@ function FindKey({ queue, search }: { readonly queue: string; readonly search: s
         onInput={event => setText(event.currentTarget.value)}
       />
       <button type="submit">Search</button>
-      <button
-        type="button"
-        disabled={text === ''}
-        onClick={() => go(href(['queues', queue, 'keys'], { key: text }))}
-      >
+      <button type="button" disabled={text.trim() === ''} onClick={() => go(keyHref(queue, text.trim()))}>
         Open this key
       </button>
     </form>
@@ -143,8 +147,21 @@ function FindKey({ queue, search }: { readonly queue: string; readonly search: s
 
 export type OfKey = { readonly queue: string; readonly view: KeyView }
 
+export function KeyState({ queue, view }: OfKey): VNode {
+  const { heldBy } = view
+  return (
+    <>
+      {keyStopText(view)}
+      {heldBy && ': '}
+      {heldBy && (
+        <a href={href(['queues', queue], { job: heldBy.runId, by: 'run' })}>{printable(heldBy.id)}</a>
+      )}
+    </>
+  )
+}
+
 function KeyLink({ queue, view: { key, isShown } }: OfKey): VNode {
-  if (typeof key === 'string') return <a href={href(['queues', queue, 'keys'], { key })}>{printable(key)}</a>
+  if (typeof key === 'string') return <a href={keyHref(queue, key)}>{printable(key) || '""'}</a>
   return <span class="faint">{key === null ? (isShown ? 'no key' : 'not shown') : lineOf(key)}</span>
 }
 
@@ -159,26 +176,24 @@ export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
     maxJobs: `${maxJobs ?? ''}`,
   })
   const [values, bind] = useFields(before)
-  const { state, ...limits } = values
-  // To empty a field takes the setting away, so all of them are sent anew.
-  const resets =
-    Object.entries(limits).some(([name, text]) => text !== before[name as keyof typeof limits]) || undefined
-  const numberOf = (text: string): number | undefined =>
-    resets && text.trim() !== '' ? (numberIn(text) as number) : undefined
-  const givenRate = resets && limits.rate.trim() !== '' ? limits.rate.trim().replace(/^0$/, '') : undefined
+  const { state, ...limits } = changesOf(before, values)
+  // To empty a field takes the setting away.
+  const resets = KEY_SETTINGS.filter(name => limits[name] === '')
+  const numberOf = (text = ''): number | undefined => (text === '' ? undefined : (numberIn(text) as number))
+  const givenRate = limits.rate ? limits.rate.replace(/^0$/, '') : undefined
   const body = {
     key,
-    isPaused: state === before.state ? undefined : state === 'pause',
+    isPaused: state && state === 'pause',
     weight: numberOf(limits.weight),
     maxRunning: numberOf(limits.maxRunning),
     rate: givenRate,
     maxJobs: numberOf(limits.maxJobs),
-    resets,
+    resets: resets.length > 0 ? resets : undefined,
   }
   const command = commandLine('queue set-key', [queue], {
     '--key': key,
-    [`--${state}`]: state !== before.state,
-    '--reset': resets,
+    ...(state && { [`--${state}`]: true }),
+    '--reset': resets.map(name => KEY_SETTING_FLAGS[name]),
     '--weight': body.weight,
     '--max-running': body.maxRunning,
     '--rate': givenRate,
@@ -190,7 +205,7 @@ export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
       <ActionForm
         verb="Save"
         command={givenRate === '' ? `${command} --rate ''` : command}
-        isReady={resets === true || state !== before.state}
+        isReady={state !== undefined || Object.keys(limits).length > 0}
         run={() => write(routes.setKey, { ...ofGroup(queue), body: body as SetKeyBody }).then(close)}
       >
         <Choice

@@ -6,7 +6,7 @@ import type { QueueView } from '../../../../shared/protocol/rest/queue-view-sche
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
-import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
+import { Choice, changesOf, Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { count } from '../../text/numbers.ts'
 
 type Settings = NonNullable<QueueView['settings']>
@@ -28,13 +28,13 @@ export function limitFacts(settings: Settings | null): Record<string, string> {
 
 /** Sends only what was changed in it, so it undoes nothing that somebody else has changed meanwhile. */
 export function Limits({
-  name,
+  queue: { name, displayName = name },
   settings,
   close,
-}: Closable & { readonly name: string; readonly settings: Settings }): VNode {
+}: Closable & { readonly queue: QueueView; readonly settings: Settings }): VNode {
   const [before] = useState({
     rate: settings.rate ?? '',
-    burst: '',
+    burst: `${settings.burst ?? ''}`,
     maxRunning: `${settings.maxRunning ?? ''}`,
     maxRunningPerKey: settings.order === 'key' ? '' : `${settings.maxRunningPerKey ?? ''}`,
     ratePerKey: settings.ratePerKey ?? '',
@@ -42,8 +42,8 @@ export function Limits({
     lasts: settings.areLimitsPinned ? 'pin' : 'unpin',
   })
   const [values, bind] = useFields(before)
-  const changed = (field: keyof typeof before): string | undefined =>
-    values[field] === before[field] ? undefined : values[field].trim()
+  const changes = changesOf(before, values)
+  const changed = (field: keyof typeof before): string | undefined => changes[field]
   const numberOf = (field: keyof typeof before): number | undefined =>
     changed(field) === undefined ? undefined : (numberIn(changed(field) || '0') as number)
   const body: Record<keyof LimitsBody, unknown> = {
@@ -66,7 +66,7 @@ export function Limits({
   })
   const removed = `${changed('rate') === '' ? " --rate ''" : ''}${changed('ratePerKey') === '' ? " --rate-per-key ''" : ''}`
   return (
-    <Dialog title={`Limits of ${name}`} close={close}>
+    <Dialog title={`Limits of ${displayName}`} close={close}>
       <ActionForm
         verb="Save"
         command={`${command}${removed}`}
@@ -74,12 +74,7 @@ export function Limits({
         run={() => write(routes.limitQueue, { ...ofGroup(name), body: body as LimitsBody }).then(close)}
       >
         <Field label="Rate" hint="no limit; or such as 100/1m" {...bind('rate')} />
-        <Field
-          label="Burst"
-          hint={`${settings.burst ?? 'the jobs of 100 ms'}`}
-          kind="number"
-          {...bind('burst')}
-        />
+        <Field label="Burst" hint="the jobs of 100 ms" kind="number" {...bind('burst')} />
         <Field label="Max running" hint="no limit" kind="number" {...bind('maxRunning')} />
         {settings.order !== 'key' && (
           <Field label="Max running per key" hint="no limit" kind="number" {...bind('maxRunningPerKey')} />

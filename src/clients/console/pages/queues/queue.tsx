@@ -24,13 +24,14 @@ import { Keys } from './keys.tsx'
 import { Limits, limitFacts } from './limits.tsx'
 import { QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
+import { Subscription, TopicLink, topicOf } from './subscription.tsx'
 
 const TABS = {
   jobs: 'Jobs',
   keys: 'Keys',
   repeating: 'Repeating',
   workers: 'Workers',
-  partitions: 'Partitions',
+  subscription: 'Subscription',
 }
 const CHARTS = {
   lag: 'Backlog',
@@ -63,7 +64,7 @@ export function QueuePage({
   if (queue !== null && address !== null)
     return <JobPage key={`${address.by} ${address.job}`} queue={queue} rights={rights} address={address} />
 
-  if (queue !== null && query.key)
+  if (queue !== null && query.key !== undefined)
     return <KeyPage key={query.key} queue={queue} name={query.key} rights={rights} />
   const mayConfigure = onGroup.includes('ALTER_CONFIGS')
   return (
@@ -72,7 +73,7 @@ export function QueuePage({
         <FindJob />
         {queue?.settings && mayConfigure && (
           <Opener label="Limits">
-            {close => <Limits name={name} settings={queue.settings!} close={close} />}
+            {close => <Limits queue={queue} settings={queue.settings!} close={close} />}
           </Opener>
         )}
         {queue && mayConfigure && (
@@ -88,14 +89,15 @@ export function QueuePage({
             of={{
               State: <QueueMark queue={queue} />,
               Workers: <a href={href(['queues', name, 'workers'])}>{count(queue.workers.length)}</a>,
-              ...(queue.settings?.topic === false
-                ? { Topic: 'none' }
-                : queue.unread !== undefined && { 'Unread events': count(queue.unread) }),
-              ...(queue.settings?.where && { Where: printable(queue.settings.where) }),
-              ...(queue.settings?.keyBy && { 'Key by': printable(queue.settings.keyBy) }),
+              Topic: <TopicLink queue={queue} />,
+              ...(queue.unread !== undefined &&
+                topicOf(queue) !== null && {
+                  'Unread events': <a href={href(['queues', name, 'subscription'])}>{count(queue.unread)}</a>,
+                }),
               ...(queue.available > 0 && { 'Oldest available': span(queue.oldestAvailableMs) }),
               ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
               ...(queue.oldestBlockedMs && { 'Oldest blocked': span(queue.oldestBlockedMs) }),
+              ...ruleFacts(queue),
               ...limitFacts(queue.settings),
               ...(queue.settings?.deadMax && { 'Dead jobs kept': count(queue.settings.deadMax) }),
               ...(queue.settings?.deadMs && { 'Dead jobs kept for': span(queue.settings.deadMs) }),
@@ -115,6 +117,20 @@ export function QueuePage({
       )}
     </>
   )
+}
+
+function ruleFacts({ settings, isBullmq }: QueueView): Record<string, string> {
+  if (settings === null) return {}
+  const { attempts, lockMs, backoff, backoffMs, order } = settings
+  return {
+    // BullMQ has these with each job and each worker.
+    ...(!isBullmq && {
+      Attempts: count(attempts),
+      Lock: span(lockMs),
+      Backoff: backoff === 'off' ? 'off' : `${backoff}, from ${span(backoffMs)}`,
+    }),
+    ...(order === 'key' && { Order: 'by key' }),
+  }
 }
 
 /** Leads on from an old link, and from the name that an application gave its queue. Returns true while it does. */
@@ -145,59 +161,14 @@ function FindJob(): VNode {
 function Tab({ queue, tab, rights }: OfQueue & { readonly tab: string; readonly rights: Rights }): VNode {
   if (tab === 'keys') return <Keys queue={queue.name} mayChange={rights.onSchedule} />
   if (tab === 'workers') return <Workers queue={queue} />
-  if (tab === 'partitions') return <Partitions queue={queue} />
+  if (tab === 'subscription')
+    return <Subscription queue={queue} mayReplay={rights.onQueue && rights.onSchedule} />
   if (tab !== 'repeating') return <Jobs queue={queue} rights={rights} />
   if (queue.schedule !== null) return <Repeating queue={queue.name} topic={queue.schedule.topic} />
   return (
     <Empty>
       <p>This queue has no topic for delayed jobs that you may see. dmq queue create adds one.</p>
     </Empty>
-  )
-}
-
-function Partitions({ queue }: OfQueue): VNode {
-  const { settings, isBullmq } = queue
-  const partitions = settings?.topic === false ? [] : queue.partitions
-  const skip = useSkip()
-  return (
-    <>
-      {settings && (
-        <Facts
-          of={{
-            // BullMQ has these with each job and each worker.
-            ...(!isBullmq && {
-              Attempts: count(settings.attempts),
-              Lock: span(settings.lockMs),
-              Backoff:
-                settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
-            }),
-            Order: settings.order === 'key' ? 'by key' : 'none',
-          }}
-        />
-      )}
-      <Table
-        label="Partitions"
-        rows={partitions.slice(skip, skip + PAGE_ROWS)}
-        keyOf={({ topic, partition }) => `${topic}-${partition}`}
-        columns={[
-          {
-            title: 'Partition',
-            is: 'long',
-            cell: ({ topic, partition, start }) => (
-              <a
-                data-row
-                href={href(['topics', topic], { partition, from: start })}
-              >{`${topic}-${partition}`}</a>
-            ),
-          },
-          { title: 'Next', is: 'number wide', cell: one => count(one.start) },
-          { title: 'End', is: 'number wide', cell: one => count(one.end) },
-          { title: 'Unread', is: 'number', cell: one => count(one.unread ?? null) },
-          { title: 'Oldest', is: 'number', cell: one => span(one.oldestAvailableMs) },
-        ]}
-      />
-      <Pager total={partitions.length} />
-    </>
   )
 }
 

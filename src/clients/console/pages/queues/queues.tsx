@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { commandLine } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { PHASES, type Phase } from '../../../../shared/protocol/rest/job-phases.ts'
 import { isAtLimit, unusualDeadIn } from '../../../../shared/protocol/rest/queue-counts.ts'
@@ -55,26 +56,43 @@ const COLUMNS: readonly Column<QueueRow>[] = [
 ]
 
 export function QueuesPage(): VNode {
-  const { contains = '' } = useQuery()
-  const skip = useSkip()
-  const { data, error } = useRead(requestOf(routes.listQueues))
-  const queues =
-    data?.queues.filter(
-      ({ name, displayName }) => name.includes(contains) || displayName?.includes(contains),
-    ) ?? []
   return (
     <>
       <Title name="Queues">
         <NameFilter label="Filter by name" />
       </Title>
+      <QueueList />
+    </>
+  )
+}
+
+/** All queues, or those that read a topic. */
+export function QueueList({ topic }: { readonly topic?: string }): VNode {
+  const { contains = '' } = useQuery()
+  const skip = useSkip()
+  const { data, error } = useRead(requestOf(routes.listQueues))
+  const queues =
+    data?.queues.filter(
+      ({ name, displayName, topics }) =>
+        (name.includes(contains) || displayName?.includes(contains)) &&
+        (topic === undefined || topics.includes(topic)),
+    ) ?? []
+  return (
+    <>
       <Problem error={error} />
       <Silent brokers={data?.silent ?? []} />
       {data !== null && queues.length === 0 && (
         <Empty>
           <p>
-            {contains === '' ? 'There is no queue yet that you may see.' : 'No queue has this in its name.'}
+            {contains !== ''
+              ? 'No queue has this in its name.'
+              : topic === undefined
+                ? 'There is no queue yet that you may see.'
+                : 'No queue that you may see reads this topic.'}
           </p>
-          {contains === '' && <Command line="dmq queue create emails" />}
+          {contains === '' && (
+            <Command line={commandLine('queue create', ['emails'], { '--topic': topic })} />
+          )}
         </Empty>
       )}
       {queues.length > 0 && (

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../shared/base/command-line.ts'
+import { positionText } from '../../../../shared/base/position-text.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import { outcomesQueryOf } from '../../../../shared/protocol/rest/client/repeat-calls.ts'
 import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
@@ -12,7 +13,7 @@ import { queueRequest, typedRequest, write } from '../../api/client.ts'
 import { useRead, useRights } from '../../api/use-read.ts'
 import { Command, Empty, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
-import { PAGE_ROWS, Table } from '../../parts/table.tsx'
+import { Table } from '../../parts/table.tsx'
 import { adjust, hrefWith, useQuery } from '../../state/route.ts'
 import { lineOf } from '../../text/content.ts'
 import { count } from '../../text/numbers.ts'
@@ -44,6 +45,9 @@ const ACTIONS = [
   },
 ] as const
 
+/** One request tells the outcomes of their five last runs. */
+const REPEATS_SHOWN = Math.floor(OUTCOMES_MAX / 5)
+
 type Run = NonNullable<RepeatView['lastRun']>
 type Outcome = Outcomes['jobs'][number]
 
@@ -51,17 +55,13 @@ function runsOf({ lastRuns, lastRun }: RepeatView): Run[] {
   return lastRuns ?? (lastRun === null ? [] : [lastRun])
 }
 
-function positionOf({ partition, offset }: Run): string {
-  return `${partition}:${offset}`
-}
-
 /** Returns how the last runs have ended, by their positions. It is empty for a user who may not know. */
 function useOutcomes(queue: string, repeats: readonly RepeatView[]): ReadonlyMap<string, Outcome> {
-  const runs = repeats.flatMap(runsOf).slice(0, OUTCOMES_MAX)
+  const runs = repeats.flatMap(runsOf)
   const { data } = useRead(
     runs.length === 0 ? null : queueRequest(routes.showOutcomes, queue, outcomesQueryOf(runs)),
   )
-  return new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
+  return new Map(data?.jobs.map(job => [positionText(job), job]))
 }
 
 function Times({ all }: { readonly all: readonly number[] }): VNode {
@@ -77,23 +77,27 @@ function Times({ all }: { readonly all: readonly number[] }): VNode {
 }
 
 function LastRuns({
-  name,
   runs,
   outcomes,
 }: {
-  readonly name: string
   readonly runs: readonly Run[]
   readonly outcomes: ReadonlyMap<string, Outcome>
 }): VNode {
   return (
     <>
       {runs.map(run => {
-        const { outcome = '', reason = null } = outcomes.get(positionOf(run)) ?? {}
+        const { outcome = '', reason = null, runId } = outcomes.get(positionText(run)) ?? {}
         return (
-          <div key={positionOf(run)}>
-            <a href={hrefWith(run.partition < 0 ? { job: name, by: 'id' } : { job: positionOf(run) })}>
+          <div key={positionText(run)}>
+            {runId === undefined && run.partition < 0 ? (
               <Time at={run.dueAt} ago />
-            </a>{' '}
+            ) : (
+              <a
+                href={hrefWith(runId === undefined ? { job: positionText(run) } : { job: runId, by: 'run' })}
+              >
+                <Time at={run.dueAt} ago />
+              </a>
+            )}{' '}
             {outcome === 'dead' ? <b>dead</b> : outcome}
             {reason !== null && <span class="faint">: {printable(withoutStack(reason).slice(0, 100))}</span>}
           </div>
@@ -110,9 +114,9 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
     typedRequest(routes.relayedListRepeats, {
       params: { topic },
       query: {
-        name: named,
+        search: named.trim(),
         after,
-        limit: PAGE_ROWS,
+        limit: REPEATS_SHOWN,
       },
     }),
   )
@@ -160,7 +164,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       <Problem error={error} />
       {data !== null && repeats.length === 0 && data.next === null && (
         <Empty>
-          <p>{named === '' ? 'No job repeats.' : 'No repeating job has exactly this name.'}</p>
+          <p>{named === '' ? 'No job repeats.' : 'No repeating job has this in its name.'}</p>
           {named === '' && (
             <Command line={commandLine('cron set', [queue, 'daily'], { '--cron': '30 2 * * *' })} />
           )}
@@ -176,13 +180,13 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
             { title: 'When', is: 'key', cell: one => printable(timingText(one)) },
             {
               title: 'Next runs',
-              is: 'wrap',
+              is: 'runs',
               cell: ({ nextRuns, isPaused }) => (isPaused ? 'paused' : <Times all={nextRuns} />),
             },
             {
               title: 'Last runs',
-              is: 'wrap',
-              cell: one => <LastRuns name={one.name} runs={runsOf(one)} outcomes={outcomes} />,
+              is: 'runs',
+              cell: one => <LastRuns runs={runsOf(one)} outcomes={outcomes} />,
             },
             { title: 'Skipped', is: 'number wide', cell: ({ skipped }) => count(skipped) },
             { title: 'Value', is: 'long wide', cell: ({ job }) => lineOf(job?.value) },

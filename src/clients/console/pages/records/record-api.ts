@@ -1,14 +1,14 @@
 import { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
-import { lineIn, linesIn } from '../../../../shared/protocol/rest/lines.ts'
+import { TicketWriter } from '../../../../shared/protocol/rest/client/ticket-writer.ts'
+import { lineIn } from '../../../../shared/protocol/rest/lines.ts'
 import type {
   NewRecordLine,
   ReadLine,
   RecordLine,
   RecordsQuery,
 } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
-import { type AsTyped, linesOf, open, send, typedRequest } from '../../api/client.ts'
+import { type AsTyped, ask, linesOf, open, typedRequest } from '../../api/client.ts'
 
 export type Place = { readonly partition: number; readonly offset: number }
 
@@ -45,10 +45,26 @@ export async function whole(topic: string, record: RecordLine): Promise<RecordLi
   return record.cut === undefined ? record : readOne(topic, record)
 }
 
-export async function writeOne(topic: string, record: NewRecordLine): Promise<Place> {
-  const body = `${JSON.stringify(record)}\n`
-  const answer = await send(requestOf(routes.relayedWriteRecords, { params: { topic }, body }))
-  const written = linesIn(routes.relayedWriteRecords, answer)[0]!
+const RETRY_MS = 500
+
+/** Repeats the write with its ticket for as long as `goesOn` says, so the record is stored once. That is told each failure. */
+export async function writeOne(
+  topic: string,
+  record: NewRecordLine,
+  goesOn: (failure: RequestFailed) => boolean,
+): Promise<Place> {
+  const { results, failure } = await new TicketWriter(topic, routes.relayedWriteRecords).write(
+    JSON.stringify(record),
+    {
+      ask,
+      moveOn: () => {},
+      backOff: async failed => goesOn(failed) && new Promise(resolve => setTimeout(resolve, RETRY_MS, true)),
+    },
+  )
+  const [written] = results
+  if (failure !== null) throw failure
+  if (written === undefined)
+    throw new RequestFailed('NOT_WRITTEN', 'the topic has changed meanwhile; try again')
   if ('error' in written) throw new RequestFailed(written.error.code, written.error.message)
   return written
 }

@@ -22,16 +22,21 @@ export function Brief({
   content,
   reading,
   ifNull = 'null',
+  isWhole = false,
 }: {
   readonly content: Content
   readonly reading: Reading
   readonly ifNull?: string
+  /** With all its lines. */
+  readonly isWhole?: boolean
 }): VNode {
-  const { kind, text, note } = shown(content, reading)
+  const { kind, text, note } = shown(content, reading, isWhole)
+  const length = isWhole ? FIRST_CHARACTERS : 300
   if (kind === 'null' || kind === 'empty') return <span class="tag">{kind === 'null' ? ifNull : kind}</span>
   return (
     <>
-      {kind === 'binary' && <span class="tag">{note || 'binary'}</span>} <code>{text.slice(0, 300)}</code>
+      {kind === 'binary' && <span class="tag">{note || 'binary'}</span>} <code>{text.slice(0, length)}</code>
+      {text.length > length && <span class="tag">cut</span>}
     </>
   )
 }
@@ -110,8 +115,8 @@ export function RecordDialog({ topic, place, reading, mayWrite, close }: Props):
                 { title: 'Header', is: 'key', cell: ({ name }) => <code>{printable(name)}</code> },
                 {
                   title: 'Value',
-                  is: 'wrap',
-                  cell: ({ value }) => <Brief content={value} reading={reading} />,
+                  is: 'wrap lines',
+                  cell: ({ value }) => <Brief content={value} reading={reading} isWhole />,
                 },
               ]}
             />

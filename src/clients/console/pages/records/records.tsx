@@ -1,9 +1,11 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { commandLine } from '../../../../shared/base/command-line.ts'
+import { positionText } from '../../../../shared/base/position-text.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { Command, Empty, Mark, Problem, Time } from '../../parts/basics.tsx'
+import { undecodedText } from '../../../../shared/protocol/rest/texts/undecoded-text.ts'
+import { Command, Empty, Mark, Problem, sentence, Time } from '../../parts/basics.tsx'
 import { useWork } from '../../parts/dialog.tsx'
 import { Choice } from '../../parts/fields.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
@@ -16,7 +18,7 @@ import { count, size, some } from '../../text/numbers.ts'
 import { Brief, RecordDialog } from './record.tsx'
 import { download, whole } from './record-api.ts'
 import { SearchForm } from './search-form.tsx'
-import { type Found, useSearch, type Wanted } from './use-search.ts'
+import { FOLLOWED_MAX, type Found, useSearch, type Wanted } from './use-search.ts'
 
 export function Records({
   figures,
@@ -30,7 +32,7 @@ export function Records({
   const wanted = { from, partition, filter, where, isLive: live !== undefined }
   const [round, setRound] = useState(0)
   const again = (): void => setRound(round + 1)
-  const found = useSearch(topic, wanted, `${round} ${figures.partitions} ${figures.leaderless}`)
+  const found = useSearch(topic, wanted, round, `${figures.partitions} ${figures.leaderless}`)
   const choice = useMemo(() => setting(`reading.${topic}`, READINGS), [topic])
   const reading = useStore(choice)
 
@@ -47,17 +49,13 @@ export function Records({
     (figures.lastRecordAt ?? 0) > Math.max(lastAt ?? 0, found.records[0]?.timestamp ?? 0)
   const isAll = filter + where + from + partition === ''
   const unstable = found.progress?.unstable ?? 0
-  const isWhole = found.progress?.state === 'end' && figures.leaderless + unstable === 0
+  const isWhole =
+    found.progress?.state === 'end' && figures.leaderless + unstable === 0 && found.undecoded === undefined
   useEffect(() => void (hasNewer && isAll && found.records.length === 0 && again()), [hasNewer])
 
   const table = useMemo(
     () => (
-      <Table
-        label="Records"
-        columns={columnsOf(reading)}
-        rows={rows.current}
-        keyOf={one => `${one.partition}:${one.offset}`}
-      />
+      <Table label="Records" columns={columnsOf(reading)} rows={rows.current} keyOf={positionText} opens />
     ),
     [rows.current, reading],
   )
@@ -67,6 +65,12 @@ export function Records({
       <Problem error={found.error} />
       {figures.leaderless > 0 && found.error === null && (
         <p class="notice">This leaves out {some(figures.leaderless, 'partition')} without a leader.</p>
+      )}
+      {found.undecoded !== undefined && <p class="notice">{sentence(undecodedText(found.undecoded))}</p>}
+      {found.gapAt !== undefined && (
+        <p class="notice">
+          Records from before <Time at={found.gapAt} /> may be missing: it had to begin again at the newest.
+        </p>
       )}
       {unstable > 0 && (
         <p class="notice">
@@ -91,7 +95,7 @@ export function Records({
               set={value => choice.set(value as Reading)}
               choices={READINGS}
             />
-            <Export topic={topic} records={rows.current} />
+            <Export figures={figures} records={rows.current} />
           </div>
         )}
       </div>
@@ -139,7 +143,7 @@ export function Records({
 
 function columnsOf(reading: Reading): Column<RecordLine>[] {
   const open = ({ partition, offset, timestamp }: RecordLine): VNode => (
-    <a data-row href={hrefWith({ record: `${partition}:${offset}` })}>
+    <a data-row href={hrefWith({ record: positionText({ partition, offset }) })}>
       <Time at={timestamp} ms />
     </a>
   )
@@ -190,10 +194,10 @@ function Progress({
   const { records, read, progress, isBusy, error } = found
   if (error !== null) return <span />
   if (wanted.isLive) {
-    const leftOut = progress?.leftOut
-      ? `; this is a sample, and leaves out ${some(progress.leftOut, 'record')}`
-      : ''
-    return <span>{`${isStill ? 'Held' : 'Following'}${leftOut}`}</span>
+    const sample =
+      found.leftOut > 0 ? `; this is a sample, and leaves out ${some(found.leftOut, 'record')}` : ''
+    const cut = records.length === FOLLOWED_MAX ? `; the newest ${FOLLOWED_MAX} are shown` : ''
+    return <span>{`${isStill ? 'Held' : 'Following'}${sample}${cut}`}</span>
   }
   const isFiltered = wanted.filter + wanted.where !== ''
   const told = isFiltered
@@ -213,10 +217,10 @@ function Progress({
 }
 
 function Export({
-  topic,
+  figures: { name: topic, partitions },
   records,
 }: {
-  readonly topic: string
+  readonly figures: TopicFigures
   readonly records: readonly RecordLine[]
 }): VNode {
   const work = useWork()
@@ -228,7 +232,7 @@ function Export({
     })
   return (
     <>
-      <button type="button" disabled={work.isBusy} onClick={save('jsonl', jsonLines)}>
+      <button type="button" disabled={work.isBusy} onClick={save('jsonl', all => jsonLines(all, partitions))}>
         Export JSON
       </button>
       <button type="button" disabled={work.isBusy} onClick={save('csv', csv)}>

@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
-import { now } from '../../api/feed.ts'
-import { Choice, Field, TimeField, useFields } from '../../parts/fields.tsx'
+import { Choice, Field, TimeField, timeAgo, useFields } from '../../parts/fields.tsx'
 import { go, hrefWith } from '../../state/route.ts'
 import type { Wanted } from './use-search.ts'
 
@@ -18,7 +17,7 @@ export function SearchForm({
   const kind = from === '' ? 'newest' : from === 'earliest' ? from : /^\d+$/.test(from) ? 'offset' : 'time'
   const [fields, bind] = useFields({
     kind,
-    time: kind === 'time' ? from : `${new Date(now.value - 600_000).toISOString().slice(0, 19)}Z`,
+    time: kind === 'time' ? from : timeAgo(600_000),
     offset: kind === 'offset' ? from : '0',
     filter: wanted.filter,
     where: wanted.where,
@@ -45,7 +44,7 @@ export function SearchForm({
   }
   return (
     <form class="search" onSubmit={submit}>
-      <Field label="Contains" hint="in key, value or headers" {...bind('filter')} />
+      <Field label="Contains" hint="in key, value or headers; case matters" {...bind('filter')} />
       <Field label="Where" hint='total > 100 and customer.id = "c-7"' {...bind('where')} />
       <Field label="Partition" hint="all" kind="number" {...bind('partition')} />
       <Choice label="From" choices={KINDS} {...bind('kind')} />

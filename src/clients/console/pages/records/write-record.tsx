@@ -1,18 +1,51 @@
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { commandLine } from '../../../../shared/base/command-line.ts'
+import { positionText } from '../../../../shared/base/position-text.ts'
+import { printable } from '../../../../shared/base/printable.ts'
 import { shellWord } from '../../../../shared/base/shell-word.ts'
 import type { NewRecordLine, RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { apiErrorOf } from '../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 import { Choice, Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
 import { href } from '../../state/route.ts'
 import { type Place, whole, writeOne } from './record-api.ts'
 
 type Written = Place & { readonly topic: string }
+/** A text: what the write waits for. */
+type Outcome = Written | string | null
+
+/** Returns what has become of the last write of a dialog, and the function that makes one. It tries for as long as the dialog is open. */
+function useWrite(): [Outcome, (topic: string, record: NewRecordLine) => Promise<void>] {
+  const [outcome, setOutcome] = useState<Outcome>(null)
+  const isOpen = useRef(true)
+  useEffect(
+    () => () => {
+      isOpen.current = false
+    },
+    [],
+  )
+  async function write(topic: string, record: NewRecordLine): Promise<void> {
+    let written: Written | null = null
+    setOutcome(null)
+    try {
+      const place = await writeOne(topic, record, failure => {
+        setOutcome(
+          `Trying again, since ${apiErrorOf(failure).message}. The record may be stored, and will not be twice.`,
+        )
+        return isOpen.current
+      })
+      written = { topic, ...place }
+    } finally {
+      setOutcome(written)
+    }
+  }
+  return [outcome, write]
+}
 
 export function WriteRecord({ topic, close }: Closable & { readonly topic: string }): VNode {
   const [fields, bind] = useFields({ key: '', kind: 'text', value: '', headers: '', partition: '' })
-  const [written, setWritten] = useState<Written | null>(null)
+  const [written, write] = useWrite()
   const headers = pairsIn(fields.headers).map(([name, value]) => ({ name, value }))
   const record = {
     key: fields.key === '' ? null : fields.key,
@@ -23,11 +56,7 @@ export function WriteRecord({ topic, close }: Closable & { readonly topic: strin
   const command = `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${commandLine('produce', [topic], { '--json': true })}`
   return (
     <Dialog title={`Write a record to ${topic}`} close={close}>
-      <ActionForm
-        verb="Write"
-        command={command}
-        run={async () => setWritten({ topic, ...(await writeOne(topic, record)) })}
-      >
+      <ActionForm verb="Write" command={command} run={() => write(topic, record)}>
         <div class="row">
           <Field label="Key" hint="none" {...bind('key')} />
           <Field label="Partition" hint="by the key" kind="number" {...bind('partition')} />
@@ -48,15 +77,12 @@ export function SendAgain({
   close,
 }: Closable & { readonly topic: string; readonly record: RecordLine }): VNode {
   const [{ to }, bind] = useFields({ to: topic })
-  const [written, setWritten] = useState<Written | null>(null)
+  const [written, write] = useWrite()
   const run = async (): Promise<void> => {
     const { key, value, headers, partition } = await whole(topic, record)
     const target = encodeURIComponent(to.trim())
     // The producer may have had a partitioner of its own, and the records of a key must stay in their order.
-    setWritten({
-      topic: target,
-      ...(await writeOne(target, { key, value, headers, ...(target === topic ? { partition } : {}) })),
-    })
+    await write(target, { key, value, headers, ...(target === topic ? { partition } : {}) })
   }
   const source = commandLine('consume', [topic], {
     '--partition': record.partition,
@@ -80,14 +106,12 @@ export function SendAgain({
   )
 }
 
-function Receipt({ written, close }: Closable & { readonly written: Written | null }): VNode {
+function Receipt({ written, close }: Closable & { readonly written: Outcome }): VNode {
+  if (typeof written === 'string') return <p role="status">{printable(written)}</p>
   return (
     <p role="status">
       {written !== null && (
-        <a
-          href={href(['topics', written.topic], { record: `${written.partition}:${written.offset}` })}
-          onClick={close}
-        >
+        <a href={href(['topics', written.topic], { record: positionText(written) })} onClick={close}>
           Written to {written.topic}-{written.partition} at offset {written.offset}
         </a>
       )}

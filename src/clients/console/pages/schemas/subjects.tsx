@@ -30,8 +30,7 @@ export function SubjectsPage(): VNode {
   const { prefix: subjectPrefix = '' } = useQuery()
   const page = { subjectPrefix, latestOnly: 'true', offset: useSkip(), limit: PAGE_ROWS }
   const names = useRead(requestOf(routes.relayedListSubjects, { query: { subjectPrefix } }))
-  // The schemas are long, so they are read again only when there is a subject more or less.
-  const latest = useRead(requestOf(routes.relayedListSchemas, { query: page }), 'never', names.data?.length)
+  const latest = useRead(requestOf(routes.relayedListSchemas, { query: page }))
   return (
     <>
       <Title name="Schemas">

@@ -1,9 +1,5 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../shared/base/command-line.ts'
-import { printable } from '../../../../shared/base/printable.ts'
-import { kafkaForm } from '../../../../shared/metadata/config-texts.ts'
-import { RETENTION_CONFIGS, shorteningOf } from '../../../../shared/metadata/retention-config.ts'
-import { checkTopicConfig } from '../../../../shared/metadata/topic-config.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RightsView, TopicConfigs } from '../../../../shared/protocol/rest/overview-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -14,10 +10,10 @@ import { useRead } from '../../api/use-read.ts'
 import { NoRight, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Field, numberIn, useFields } from '../../parts/fields.tsx'
-import { Change } from '../../parts/partition-changes.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
-import { go } from '../../state/route.ts'
-import { size, some, span } from '../../text/numbers.ts'
+import { size, some } from '../../text/numbers.ts'
+import { DeleteTopic } from './delete-topic.tsx'
+import { ConfigValue, EditConfig } from './edit-config.tsx'
 
 type Config = TopicConfigs['configs'][number]
 type OfTopic = Closable & { readonly figures: TopicFigures }
@@ -53,7 +49,7 @@ export function Settings({
       is: 'number',
       cell: config => (
         <Opener label="Edit" name={config.name}>
-          {close => <EditConfig {...{ topic, config, close }} />}
+          {close => <EditConfig {...{ figures, config, close }} all={data!.configs} />}
         </Opener>
       ),
     })
@@ -81,67 +77,6 @@ export function Settings({
         />
       )}
     </>
-  )
-}
-
-function ConfigValue({ name, value, source }: Config): VNode {
-  const number = Number(value)
-  const text = name.endsWith('.ms') ? span : name.endsWith('.bytes') ? size : null
-  const isEndless = number > 2 ** 62 || (number === -1 && name.startsWith('retention.'))
-  const meaning = text === null ? '' : isEndless ? 'no limit' : number >= 1_000 ? text(number) : ''
-  return (
-    <>
-      {source === 'default' ? printable(value) : <b>{printable(value)}</b>}{' '}
-      <span class="faint">{meaning}</span>
-    </>
-  )
-}
-
-function EditConfig({
-  topic,
-  config,
-  close,
-}: Closable & { readonly topic: string; readonly config: Config }): VNode {
-  const { name, value: old, source, otherwise, purpose } = config
-  const first = source === 'topic' ? old : ''
-  const [fields, bind] = useFields({ value: first })
-  const value = fields.value.trim()
-  const mayDelete = value !== first && mayKeepLess(name, old, value)
-  const run = () =>
-    write(routes.updateTopic, {
-      params: { name: topic },
-      body: { config: { [name]: value === '' ? null : value } },
-    }).then(close)
-  return (
-    <Dialog title={`${name} of ${topic}`} close={close}>
-      <ActionForm
-        verb="Save"
-        command={commandLine(
-          'topic alter',
-          [topic],
-          value === '' ? { '--reset': name } : { '--config': `${name}=${value}` },
-        )}
-        {...(mayDelete && { confirm: topic })}
-        isReady={value !== first}
-        run={run}
-      >
-        <p class="faint">{purpose}</p>
-        <Field label="Value; empty for the default" hint={otherwise} {...bind('value')} />
-        <p>
-          <Change from={printable(old)} to={value || otherwise} />
-        </p>
-        {mayDelete && <p>Records that the new value does not keep are deleted at once.</p>}
-      </ActionForm>
-    </Dialog>
-  )
-}
-
-/** An empty value stands for a default that this page does not know. */
-function mayKeepLess(name: string, old: string, value: string): boolean {
-  if (!RETENTION_CONFIGS.includes(name)) return false
-  const checked = checkTopicConfig(name, kafkaForm(name, value) ?? value)
-  return (
-    value === '' || ('value' in checked && shorteningOf({ [name]: old }, { [name]: checked.value }) !== null)
   )
 }
 
@@ -186,20 +121,6 @@ function ChangeReplicas({ figures: { name, replicationFactor, bytes }, close }: 
       >
         <p>Each additional replica copies {size(bytes)}. The page of the brokers shows how far that is.</p>
         <Field label="Replicas of each partition" kind="number" {...bind('replicas')} />
-      </ActionForm>
-    </Dialog>
-  )
-}
-
-function DeleteTopic({ figures: { name, records, bytes }, close }: OfTopic): VNode {
-  const run = () => write(routes.deleteTopic, { params: { name } }).then(() => go('#/topics'))
-  return (
-    <Dialog title={`Delete ${name}`} close={close}>
-      <ActionForm verb="Delete" command={commandLine('topic delete', [name])} confirm={name} run={run}>
-        <p>
-          This deletes {some(records, 'record')} ({size(bytes)}) on all brokers. Only a backup brings them
-          back.
-        </p>
       </ActionForm>
     </Dialog>
   )

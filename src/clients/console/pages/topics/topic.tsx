@@ -9,13 +9,14 @@ import { href } from '../../state/route.ts'
 import { count, size } from '../../text/numbers.ts'
 import { GroupList } from '../groups/groups.tsx'
 import { TopicHistory } from '../past/timeline.tsx'
+import { QueueList } from '../queues/queues.tsx'
 import { Records } from '../records/records.tsx'
 import { WriteRecord } from '../records/write-record.tsx'
 import { Partitions } from './partitions.tsx'
 import { Settings } from './settings.tsx'
 import { LastWrite, TopicMark } from './topics.tsx'
 
-const TABS = ['Records', 'Partitions', 'Groups', 'Settings', 'History']
+const TABS = ['Records', 'Partitions', 'Groups', 'Queues', 'Settings', 'History']
 
 export function TopicPage({
   topic,
@@ -68,6 +69,7 @@ export function TopicPage({
             ))}
           {tab === 'partitions' && <Partitions topic={topic} />}
           {tab === 'groups' && <GroupList topic={topic} />}
+          {tab === 'queues' && <QueueList topic={topic} />}
           {tab === 'settings' && <Settings figures={figures} rights={rights} />}
           {tab === 'history' && <TopicHistory topic={topic} />}
         </>

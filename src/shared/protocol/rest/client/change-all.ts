@@ -21,6 +21,8 @@ export type ChangeSums = {
   readonly idTaken: number
   /** What parents and children in other queues have yet to hear. */
   readonly pending?: Pending | undefined
+  /** Of a dry run. */
+  readonly asOf?: string | undefined
 }
 
 export const NOTHING_CHANGED: ChangeSums = {
@@ -60,6 +62,7 @@ export function withPage(sums: ChangeSums, page: Omit<ChangedJobs, 'next'> | Cha
     left: page.left ?? 0,
     flows: page.flows ?? sums.flows,
     ...(page.pending && { pending: page.pending }),
+    ...((sums.asOf ?? page.asOf) && { asOf: sums.asOf ?? page.asOf }),
     idTaken: sums.idTaken + ('idTaken' in page ? page.idTaken : (page.staysDead?.idTaken ?? 0)),
   }
 }

@@ -27,14 +27,18 @@ export type WriteOutcome<Result = WrittenLine> = {
   readonly isDoubtful: boolean
 }
 
+type WriteRoute = typeof routes.writeRecords | typeof routes.relayedWriteRecords
+
 /** Writes lines to one topic, one request at a time. Each has a write ticket, so its repeat at any node is stored once. */
 export class TicketWriter {
   readonly #topic: string
+  readonly #route: WriteRoute
   /** Null: there is none yet. A request without one is not repeated. */
   #ticket: string | null = null
 
-  constructor(topic: string) {
+  constructor(topic: string, route: WriteRoute = routes.writeRecords) {
     this.#topic = topic
+    this.#route = route
   }
 
   get hasTicket(): boolean {
@@ -94,6 +98,6 @@ export class TicketWriter {
       query: ticket === null ? {} : { ticket, firstAttempt },
       body,
     }
-    return { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
+    return { ...requestOf(this.#route, parts), isIdempotent: ticket !== null }
   }
 }

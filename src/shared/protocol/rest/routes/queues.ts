@@ -17,6 +17,7 @@ import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, STORAGE_NODES, textIn } from '../needs.ts'
 import {
   ChangedJob,
+  ChangeJobBody,
   FindJobQuery,
   FoundJobs,
   JobPage,
@@ -24,7 +25,6 @@ import {
   Outcomes,
   OutcomesQuery,
   SearchJobsQuery,
-  WhichJob,
 } from '../one-job-schemas.ts'
 import { PurgeBody } from '../purge-schemas.ts'
 import {
@@ -315,7 +315,7 @@ function changingJob(verb: 'retry' | 'remove', summary: string) {
         'It needs the permissions of a redrive, and for a scheduled job WRITE on the schedule. It fails with AMBIGUOUS_JOB if several jobs with the id are unfinished or dead.',
       params: QueueParams,
       querystring: NameQuery,
-      body: WhichJob,
+      body: ChangeJobBody,
       response: { 200: ChangedJob },
     },
   })

@@ -3,7 +3,8 @@
 import { counted } from '../../../base/counted.ts'
 import type { FlowJob } from '../flow-schemas.ts'
 
-export function flowStateText({ phase, openChildren }: FlowJob): string {
+export function flowStateText({ phase, openChildren, isQueuePaused }: FlowJob): string {
+  if (phase === 'available' && isQueuePaused) return 'available, but its queue is paused'
   if (phase === 'blocked' && openChildren > 0)
     return `blocked by ${counted(openChildren, 'child', 'children')}`
   return phase === 'unsent' ? 'not in its queue yet' : phase

@@ -35,3 +35,12 @@ export const NO_KEYS: Readonly<Record<(typeof KEY_ORDERS)[number], string>> = {
   dead: 'no dead job holds a key',
   settings: 'no key is paused or held, or has its own settings',
 }
+
+export const KEY_SETTINGS = ['weight', 'maxRunning', 'rate', 'maxJobs'] as const
+/** As `dmq queue set-key` names them. */
+export const KEY_SETTING_FLAGS = {
+  weight: 'weight',
+  maxRunning: 'max-running',
+  rate: 'rate',
+  maxJobs: 'max-jobs',
+}

@@ -7,6 +7,7 @@ import { headerIn } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import type { KeySettings, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
 import { bytesOf, contentOf } from '../../../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { KEY_SETTINGS } from '../../../../shared/protocol/rest/texts/key-text.ts'
 import { shownRecord } from '../../../delivery/shown-record.ts'
 import { PAUSED } from '../../rules/keys/lane.ts'
 import type { Status } from '../../rules/status.ts'
@@ -73,8 +74,15 @@ export function setKey(
 
   if (isPaused === true) putHold(transaction, keyHash, { key, until: null })
   else if (isPaused === false && hold !== undefined) transaction.deleteRow('keyHold', keyHash)
-  if (hasSettings) {
-    const settings: StoredSettings = { ...(!resets && known), ...given, key }
+  const kept = KEY_SETTINGS.filter(
+    name => known?.[name] !== undefined && resets !== true && !(resets || []).includes(name),
+  )
+  if (hasSettings || (resets && kept.length > 0)) {
+    const settings: StoredSettings = {
+      ...Object.fromEntries(kept.map(name => [name, known![name]])),
+      ...given,
+      key,
+    }
     const { weight = 1, maxRunning, maxJobs, rate } = settings
     const intervalUs = rate === undefined ? undefined : (rateIn(rate)?.intervalUs ?? 0)
     const placing = {

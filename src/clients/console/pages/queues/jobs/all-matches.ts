@@ -39,7 +39,7 @@ export function stateOf({ phases }: Bulk): StateFilter {
 
 function run(
   bulk: Bulk,
-  more: Pick<Change, 'dryRun'>,
+  more: Pick<Change, 'dryRun' | 'asOf'>,
   onProgress?: (sums: ChangeSums) => void,
   signal?: AbortSignal,
 ): Promise<ChangeSums> {
@@ -52,7 +52,7 @@ function run(
       } catch (error) {
         if (
           !(error instanceof RequestFailed && error.mayRetry) ||
-          body.after === undefined ||
+          (body.after === undefined && body.asOf === undefined) ||
           tries === RETRY.times
         )
           throw error
@@ -75,14 +75,20 @@ export function countMatches(bulk: Bulk, signal: AbortSignal): Promise<ChangeSum
   return run(bulk, { dryRun: true }, undefined, signal)
 }
 
-/** Resolves with the outcome in words. */
-export async function changeMatches(bulk: Bulk, onProgress: (text: string) => void): Promise<string> {
+/** Changes the jobs that were counted, and no others. Resolves with the outcome in words. */
+export async function changeMatches(
+  bulk: Bulk,
+  counted: ChangeSums,
+  onProgress: (text: string) => void,
+): Promise<string> {
   const { done } = bulk.action
-  const { changed, spared, cancelled, idTaken } = await run(bulk, {}, sums =>
+  const { changed, spared, cancelled, idTaken } = await run(bulk, { asOf: counted.asOf! }, sums =>
     onProgress(`${some(sums.changed, 'job')} ${done} so far.`),
   )
+  const moved = counted.changed - changed - idTaken
   return [
     `${some(changed, 'job')} ${done}.`,
+    moved > 0 && `Gone or in another state by now: ${count(moved)}.`,
     spared > 0 && `Left, since they are the next runs of job schedulers: ${count(spared)}.`,
     cancelled > 0 && `Left out, since their flows are cancelled: ${count(cancelled)}.`,
     idTaken > 0 && `Still dead, since jobs with the same ids are unfinished: ${count(idTaken)}.`,

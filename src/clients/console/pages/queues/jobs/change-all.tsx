@@ -2,9 +2,13 @@ import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { commandLine } from '../../../../../shared/base/command-line.ts'
 import { printable } from '../../../../../shared/base/printable.ts'
-import { type ChangeSums, flowSentences } from '../../../../../shared/protocol/rest/client/change-all.ts'
+import {
+  type ChangeSums,
+  flowSentences,
+  unreadSentence,
+} from '../../../../../shared/protocol/rest/client/change-all.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
-import { Facts, Problem } from '../../../parts/basics.tsx'
+import { Facts, Problem, sentence } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
 import { some } from '../../../text/numbers.ts'
 import { type Bulk, changeMatches, countMatches, isPurge, stateOf } from './all-matches.ts'
@@ -34,7 +38,7 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
       <ActionForm
         verb={action.verb}
         command={commandOf(bulk)}
-        run={() => changeMatches(bulk, setProgress).then(onDone)}
+        run={() => changeMatches(bulk, found!, setProgress).then(onDone)}
         isReady={found !== undefined}
         {...(action.name === 'remove' && { confirm: name })}
       >
@@ -42,11 +46,14 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
           <b>
             {found === undefined ? 'Counting…' : `This takes ${jobs}${filter ? ', all that match' : ''}.`}
           </b>{' '}
-          {action.effect}
+          {action.effect} Jobs that come to match later are left.
         </p>
         {filter && <Facts of={matchFacts(bulk)} />}
-        {flowSentences(found?.flows, printable).map(text => (
-          <p key={text}>{`${text[0]!.toUpperCase()}${text.slice(1)}.`}</p>
+        {[
+          ...flowSentences(found?.flows, printable),
+          ...(found?.unread ? [unreadSentence(found.unread)] : []),
+        ].map(text => (
+          <p key={text}>{sentence(text)}</p>
         ))}
         <Problem error={counting.error} />
         <p role="status">{progress}</p>
@@ -57,7 +64,7 @@ export function ChangeAll({ queue, bulk, close, onDone }: Props): VNode {
 
 /** The page behind the dialog may count other jobs: that of a key has the finished ones too. */
 function matchFacts(bulk: Bulk): Record<string, string> {
-  const { key, jobName, search, where, reason } = bulk.filter ?? {}
+  const { key, jobName, search, where, reasonGroup } = bulk.filter ?? {}
   const state = stateOf(bulk)
   const facts = {
     State: state === 'all' ? 'all, also completed and dead' : state,
@@ -65,7 +72,7 @@ function matchFacts(bulk: Bulk): Record<string, string> {
     Name: jobName,
     Search: search,
     Where: where,
-    Reason: reason,
+    Reason: reasonGroup,
   }
   return Object.fromEntries(
     Object.entries(facts).flatMap(([name, text]) => (text === undefined ? [] : [[name, printable(text)]])),
@@ -73,8 +80,14 @@ function matchFacts(bulk: Bulk): Record<string, string> {
 }
 
 function commandOf(bulk: Bulk): string {
-  const { queue, action, phases, filter: { search, where, jobName, key, reason } = {} } = bulk
-  const flags = { '--search': search, '--where': where, '--name': jobName, '--key': key, '--reason': reason }
+  const { queue, action, phases, filter: { search, where, jobName, key, reasonGroup } = {} } = bulk
+  const flags = {
+    '--search': search,
+    '--where': where,
+    '--name': jobName,
+    '--key': key,
+    '--reason-group': reasonGroup,
+  }
   if (isPurge(bulk)) return commandLine('queue purge', [queue], { '--state': phases[0], '--yes': true })
   return commandLine(`job ${action.name}`, [queue], {
     '--state': stateOf(bulk),

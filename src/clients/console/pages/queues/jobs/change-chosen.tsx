@@ -1,5 +1,7 @@
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { inParallel } from '../../../../../shared/base/in-parallel.ts'
+import { printable } from '../../../../../shared/base/printable.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { apiErrorOf, ofGroup, write } from '../../../api/client.ts'
@@ -7,6 +9,7 @@ import { ActionForm, type Closable, Dialog } from '../../../parts/dialog.tsx'
 import { count, some } from '../../../text/numbers.ts'
 import type { Action } from './actions.ts'
 import { onceApplied } from './await-flow.ts'
+import { FlowTree, useFlow } from './flow.tsx'
 import { addressOf, commandOf, titleOf, whichOf } from './job-address.ts'
 
 /** A browser has six connections to a node, and the page needs some itself. */
@@ -19,36 +22,76 @@ type Props = Closable & {
   readonly onDone: (outcome: string) => void
 }
 
-/** Asks before it changes one job, or a selection. */
-export function ChangeChosen({ queue, action, jobs, close, onDone }: Props): VNode {
+/** Asks before it changes one job, or a selection. It asks again for those that are in another state by then. */
+export function ChangeChosen({ queue, action, jobs: chosen, close, onDone }: Props): VNode {
   const { verb, name, effect, done } = action
+  const [{ jobs, changed }, setRest] = useState({ jobs: chosen, changed: 0 })
   const only = jobs.length === 1 ? jobs[0] : undefined
   const run = async (): Promise<void> => {
-    let changed = 0
+    let all = changed
+    const moved: FoundJob[] = []
     await inParallel(jobs, AT_ONCE, async job => {
-      if (await change(queue, action, job)) changed += 1
+      const outcome = await change(queue, action, job)
+      if (outcome === 'changed') all += 1
+      else if (outcome !== 'gone' && outcome.phase !== job.phase && action.phases.includes(outcome.phase))
+        moved.push({ ...job, phase: outcome.phase, status: outcome.status })
     })
-    const others = jobs.length - changed
+    if (moved.length > 0) return setRest({ jobs: moved, changed: all })
+    const others = chosen.length - all
     onDone(
-      `${some(changed, 'job')} ${done}.${others > 0 ? ` Gone or in another state by now: ${count(others)}.` : ''}`,
+      `${some(all, 'job')} ${done}.${others > 0 ? ` Gone or in another state by now: ${count(others)}.` : ''}`,
     )
   }
   return (
     <Dialog title={`${verb}: ${only ? `job ${titleOf(only)}` : some(jobs.length, 'job')}`} close={close}>
       <ActionForm verb={verb} {...(only && { command: commandOf(name, queue, only) })} run={run}>
+        {jobs !== chosen && (
+          <p class="notice" role="alert">
+            {changed > 0 && `${some(changed, 'job')} ${done}. `}
+            {only ? 'This job is' : 'These jobs are'}{' '}
+            {[...new Set(jobs.map(({ phase }) => phase))].join(' or ')} by now, so nothing was done to{' '}
+            {only ? 'it' : 'them'}.
+          </p>
+        )}
         <p>{effect}</p>
+        {name === 'remove' && <Descendants queue={queue} jobs={jobs} />}
       </ActionForm>
     </Dialog>
   )
 }
 
-async function change(queue: string, { name }: Action, job: FoundJob): Promise<boolean> {
+function Descendants({ queue, jobs }: Pick<Props, 'queue' | 'jobs'>): VNode | null {
+  const parents = jobs.filter(({ status }) => status.children !== undefined)
+  const flow = useFlow(queue, parents.length === 1 ? parents[0]!.status : null).data?.jobs
+  if (parents.length === 0) return null
+  const whose = parents.length === 1 ? `job ${printable(titleOf(parents[0]!))}` : some(parents.length, 'job')
+  const open = parents.reduce((sum, { status }) => sum + status.children!.open, 0)
+  return (
+    <>
+      <p>
+        <b>
+          The descendants of {whose} are removed too, in whichever queue. Of the children, {count(open)}{' '}
+          {open === 1 ? 'is' : 'are'} unfinished.
+        </b>
+      </p>
+      {flow && parents.length === 1 && <FlowTree jobs={flow} />}
+    </>
+  )
+}
+
+/** Resolves with the job as it is now, if it is not changed. */
+async function change(
+  queue: string,
+  { name }: Action,
+  job: FoundJob,
+): Promise<'changed' | 'gone' | FoundJob> {
   const route = name === 'retry' ? routes.retryJob : routes.removeJob
+  const body = { ...whichOf(addressOf(job)), ifState: job.phase }
   try {
-    const changed = await write(route, { ...ofGroup(queue), body: whichOf(addressOf(job)) })
-    return (await onceApplied(queue, changed)).isChanged
+    const response = await onceApplied(queue, await write(route, { ...ofGroup(queue), body }))
+    return response.isChanged ? 'changed' : response.job
   } catch (error) {
-    if (apiErrorOf(error).code === 'UNKNOWN_JOB') return false
+    if (apiErrorOf(error).code === 'UNKNOWN_JOB') return 'gone'
     throw error
   }
 }

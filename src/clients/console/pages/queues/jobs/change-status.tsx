@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { indented } from '../../../../../shared/base/indented-json.ts'
 import { isJson } from '../../../../../shared/base/json-text.ts'
 import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
 import type { Change } from '../../../../../shared/protocol/rest/job-change-schemas.ts'
@@ -10,20 +11,28 @@ import { write } from '../../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../../parts/dialog.tsx'
 import { Field } from '../../../parts/fields.tsx'
 
-type Props = Closable & { readonly queue: string; readonly id: string; readonly onDone: () => void }
+type Props = Closable & {
+  readonly queue: string
+  readonly id: string
+  readonly runId: string | undefined
+  readonly onDone: () => void
+}
 
 export function EditData({ data, ...props }: Props & { readonly data: string }): VNode {
-  const [value, set] = useState(data)
+  const [first] = useState(indented(data) ?? data)
+  const [value, set] = useState(first)
   // A worker that expects JSON would fail the job for a typing error.
   const isBroken = isJson(data) && !isJson(value)
   return (
     <Dialog title={`Edit the data of job ${props.id}`} close={props.close} isWide>
       <ActionForm
         verb="Save"
-        isReady={value !== data && !isBroken}
-        run={() => change(props, { update: { id: props.id, value } })}
+        isReady={value !== first && !isBroken}
+        run={() =>
+          change(props, { update: { ...nameOf(props), value: isJson(data) ? compacted(value) : value } })
+        }
       >
-        <Field label="Data" kind="lines" value={value} set={set} />
+        <Field label="Data" kind="lines" rows={16} value={value} set={set} />
         <p role="status">
           {isBroken ? 'This is not JSON.' : 'Its next attempt gets this data. Its state stays.'}
         </p>
@@ -37,12 +46,21 @@ export function RunAgain(props: Props): VNode {
     <Dialog title={`Run job ${props.id} again`} close={props.close}>
       <ActionForm
         verb="Run again"
-        run={() => change(props, { move: { id: props.id, from: ['completed'], resets: ['attempts'] } })}
+        run={() => change(props, { move: { ...nameOf(props), from: ['completed'], resets: ['attempts'] } })}
       >
         <p>It has completed. It becomes available again with all its attempts, and its result is deleted.</p>
       </ActionForm>
     </Dialog>
   )
+}
+
+function nameOf({ id, runId }: Props): { readonly id: string; readonly runId?: string } {
+  return { id, ...(runId !== undefined && { runId }) }
+}
+
+/** Drops the white space between the tokens. A parse would change the digits of large numbers. */
+function compacted(json: string): string {
+  return json.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1')
 }
 
 async function change({ queue: groupId, close, onDone }: Props, one: Change): Promise<void> {

@@ -20,9 +20,11 @@ export type Matches = {
 }
 
 export function useMatches(): Matches {
-  const { state: asked, search, where, jobName, key, reason } = useQuery()
+  const { state: asked, search, where, jobName, key, reason: reasonGroup } = useQuery()
   const state = STATE_FILTERS.find(one => one === asked) ?? 'all'
-  const given = Object.entries({ search, where, jobName, key, reason }).filter(([, text]) => text)
+  const given = Object.entries({ search, where, jobName, key, reasonGroup }).filter(
+    ([name, text]) => text || (name === 'key' && text === ''),
+  )
   return { state, phases: PHASES_OF[state], filter: given.length > 0 ? Object.fromEntries(given) : undefined }
 }
 
@@ -64,7 +66,7 @@ export function States({
 
 /** A search reads for seconds, so it begins with Enter and not with each key. `again`: the same was asked for once more. */
 export function Search({
-  filter: { search = '', where = '', jobName, key, reason } = {},
+  filter: { search = '', where = '', jobName, key, reasonGroup } = {},
   again,
 }: {
   readonly filter: DeadFilter | undefined
@@ -78,7 +80,7 @@ export function Search({
     )
     again()
   }
-  const narrowed = (label: string, name: keyof DeadFilter, text: string): VNode => (
+  const narrowed = (label: string, name: 'jobName' | 'key' | 'reason', text: string): VNode => (
     <a
       class="button narrowed"
       href={hrefWith({ [name]: null, after: null })}
@@ -106,7 +108,7 @@ export function Search({
       <button type="submit">Search</button>
       {jobName !== undefined && narrowed('Name', 'jobName', jobName)}
       {key !== undefined && narrowed('Key', 'key', key)}
-      {reason !== undefined && narrowed('Reason', 'reason', reason)}
+      {reasonGroup !== undefined && narrowed('Reason', 'reason', reasonGroup)}
     </form>
   )
 }

@@ -2,13 +2,14 @@
 
 import type { VNode } from 'preact'
 import { printable } from '../../../../../shared/base/printable.ts'
+import type { FlowJob } from '../../../../../shared/protocol/rest/flow-schemas.ts'
 import { nameOfStatus } from '../../../../../shared/protocol/rest/found-job.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
 import { ofGroup, queueRequest, write } from '../../../api/client.ts'
-import { useRead } from '../../../api/use-read.ts'
+import { type Read, useRead } from '../../../api/use-read.ts'
 import { Mark, Problem } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../../parts/dialog.tsx'
 import { href } from '../../../state/route.ts'
@@ -22,10 +23,7 @@ type Props = { readonly queue: string; readonly status: JobStatus; readonly onDo
 /** `mayChange`: the user may retry and remove its jobs. */
 export function Flow({ mayChange, ...props }: Props & { readonly mayChange: boolean }): VNode {
   const { children } = props.status
-  const { data, error } = useRead(
-    queueRequest(routes.showFlow, props.queue, nameOfStatus(props.status)),
-    'pulse',
-  )
+  const { data, error } = useFlow(props.queue, props.status)
   const jobs = data?.jobs ?? []
   const hasFailed = jobs.some(({ level, phase }) => level > 0 && (phase === 'dead' || phase === 'removed'))
   // A dead parent still counts its removed children as open.
@@ -52,23 +50,38 @@ export function Flow({ mayChange, ...props }: Props & { readonly mayChange: bool
         </div>
       </div>
       <Problem error={error} />
-      <ul class="flow" aria-label="Flow">
-        {flowLinesOf(jobs).map(({ branch, job, hidden }) => (
-          <li key={`${job.queue} ${job.id}`}>
-            <span class="branch" aria-hidden="true">
-              {branch}
-            </span>
-            <JobLink job={job} /> {job.name && printable(job.name)}{' '}
-            <span class="faint">in {printable(job.displayName)}</span>{' '}
-            {job.phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : flowStateText(job)}
-            {hidden > 0 && <span class="faint"> ({count(hidden)} of its children not shown)</span>}
-            {job.reason && job.phase !== 'removed' && (
-              <span class="faint"> {printable(withoutStack(job.reason).split('\n', 1)[0]!)}</span>
-            )}
-          </li>
-        ))}
-      </ul>
+      <FlowTree jobs={jobs} />
     </>
+  )
+}
+
+export function useFlow(
+  queue: string,
+  status: JobStatus | null,
+): Read<{ readonly jobs: readonly FlowJob[] }> {
+  return useRead(status && queueRequest(routes.showFlow, queue, nameOfStatus(status)))
+}
+
+export function FlowTree({ jobs }: { readonly jobs: readonly FlowJob[] }): VNode {
+  return (
+    <ul class="flow" aria-label="Flow">
+      {flowLinesOf(jobs).map(({ branch, job, hidden }) => (
+        <li key={`${job.queue} ${job.id}`}>
+          <span class="branch" aria-hidden="true">
+            {branch}
+          </span>
+          <JobLink job={job} /> {job.name && printable(job.name)}{' '}
+          <span class="faint">
+            in <a href={href(['queues', job.queue])}>{printable(job.displayName)}</a>
+          </span>{' '}
+          {job.phase === 'dead' ? <Mark look="AT_RISK">dead</Mark> : flowStateText(job)}
+          {hidden > 0 && <span class="faint"> ({count(hidden)} of its children not shown)</span>}
+          {job.reason && job.phase !== 'removed' && (
+            <span class="faint"> {printable(withoutStack(job.reason).split('\n', 1)[0]!)}</span>
+          )}
+        </li>
+      ))}
+    </ul>
   )
 }
 

@@ -1,8 +1,9 @@
 // How a link, a request and a command name one job.
 
 import { commandLine } from '../../../../../shared/base/command-line.ts'
+import { positionText } from '../../../../../shared/base/position-text.ts'
 import type { FoundJob, WhichJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
-import type { Route } from '../../../state/route.ts'
+import { href, type Route } from '../../../state/route.ts'
 
 const POSITION = /^(\d{1,7}):(\d{1,15})$/
 
@@ -15,7 +16,7 @@ export type JobAddress = {
 /** A user who may not read the job can name it by its position. */
 export function addressOf({ runId, status, partition, offset }: FoundJob): JobAddress {
   if (runId !== undefined) return { job: runId, by: 'run' }
-  if (offset !== null) return { job: `${partition}:${offset}`, by: null }
+  if (offset !== null) return { job: positionText({ partition, offset }), by: null }
   return { job: status.id, by: POSITION.test(status.id) ? 'id' : null }
 }
 
@@ -44,4 +45,9 @@ export function commandOf(verb: string, queue: string, found: FoundJob): string 
 /** Its id needs READ on the topic. */
 export function titleOf(found: FoundJob): string {
   return found.id ?? (addressOf(found).job || 'not shown')
+}
+
+/** Returns the address of a key's page. Empty values are left out of addresses, and the empty key is a key. */
+export function keyHref(queue: string, key: string): string {
+  return `${href(['queues', queue, 'keys'], { key })}${key === '' ? '?key=' : ''}`
 }

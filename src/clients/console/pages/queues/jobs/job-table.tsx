@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { counted } from '../../../../../shared/base/counted.ts'
-import { printable } from '../../../../../shared/base/printable.ts'
+import { printable, printableLines } from '../../../../../shared/base/printable.ts'
 import { KEY_LIMITS } from '../../../../../shared/base/queue-ranges.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
@@ -123,7 +123,7 @@ function columnsFor(jobs: readonly FoundJob[]): Column<FoundJob>[] {
     ...(jobs.some(({ status }) => status.priority) ? [PRIORITY] : []),
     ...(jobs.some(({ record }) => record?.key != null) ? [KEY] : []),
     { title: 'Data', is: 'long minor wide', cell: job => lineOf(job.record?.value) },
-    { title: 'Latest', is: 'wrap reason', cell: job => <div>{latestOf(job)}</div> },
+    { title: 'Latest', is: 'wrap reason', cell: job => <div class="lines">{latestOf(job)}</div> },
   ]
 }
 
@@ -143,7 +143,7 @@ function whenOf({ diedAt, runningSince, dueAt, status, sentAt }: FoundJob): Comp
 function latestOf(job: FoundJob): ComponentChildren {
   const { status, worker, reason } = job
   if (job.phase === 'completed') return lineOf(status.result)
-  const failure = printable(withoutStack(reason ?? ''))
+  const failure = printableLines(withoutStack(reason ?? ''))
   if (job.phase === 'blocked') return `${whyBlocked(job)}${failure && `. Last failure: ${failure}`}`
   if (job.state !== 'running') return failure
   return (

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { printable } from '../../../../../shared/base/printable.ts'
+import { printable, printableLines } from '../../../../../shared/base/printable.ts'
+import { nameOfStatus } from '../../../../../shared/protocol/rest/found-job.ts'
 import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { Content } from '../../../../../shared/protocol/rest/record-schemas.ts'
@@ -11,7 +12,7 @@ import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Command, Copy, Empty, Facts, Mark, Problem, Time, Title } from '../../../parts/basics.tsx'
 import { Opener } from '../../../parts/dialog.tsx'
-import { href, hrefWith, leave } from '../../../state/route.ts'
+import { href, hrefWith } from '../../../state/route.ts'
 import { lineOf, shown } from '../../../text/content.ts'
 import { count, span } from '../../../text/numbers.ts'
 import { ACTIONS, type Action, canTake, type Rights } from './actions.ts'
@@ -19,7 +20,7 @@ import { ChangeChosen } from './change-chosen.tsx'
 import { EditData, RunAgain } from './change-status.tsx'
 import { Failures } from './failures.tsx'
 import { Flow, JobLink } from './flow.tsx'
-import { commandOf, type JobAddress, keyOf, titleOf, whichOf } from './job-address.ts'
+import { commandOf, type JobAddress, keyHref, keyOf, titleOf, whichOf } from './job-address.ts'
 import { Progress } from './progress.tsx'
 
 const SHOWN_CHARACTERS = 64 * 1024
@@ -31,23 +32,19 @@ type Props = { readonly queue: QueueView; readonly rights: Rights }
 export function JobPage({ queue, rights, address }: Props & { readonly address: JobAddress }): VNode {
   const [asked, ask] = useState<{ readonly action: Action; readonly job: FoundJob } | null>(null)
   const [round, setRound] = useState(0)
-  // A job that was opened by its position is followed by its id, since a retry has another position.
-  const [tracked, setTracked] = useState<JobStatus>()
-  const which =
-    tracked === undefined || address.by === 'run' ? whichOf(address) : { id: tracked.givenId ?? tracked.id }
-  const { data, error } = useRead(
-    queueRequest(routes.findJob, queue.name, which),
-    tracked?.finishedAt === null ? 'pulse' : 'never',
-    round,
-  )
+  const [outcome, setOutcome] = useState('')
+  // An id may come to name another job. The page stays with the one that it has shown.
+  const [runId, setRunId] = useState<string>()
+  const which = runId === undefined ? whichOf(address) : { runId }
+  const { data, error } = useRead(queueRequest(routes.findJob, queue.name, which), 'pulse', round)
   useEffect(() => {
-    if (data?.jobs[0] !== undefined) setTracked(data.jobs[0].status)
+    if (data?.jobs.length === 1) setRunId(data.jobs[0]!.runId)
   }, [data])
   useEffect(() => scrollTo(0, 0), [])
-  const onDone = (): void => {
+  const onDone = (text: string): void => {
     ask(null)
-    if (asked?.action.name === 'remove') leave(NO_JOB)
-    else setRound(round + 1)
+    setOutcome(text)
+    setRound(round + 1)
   }
   const above = (
     <>
@@ -62,10 +59,14 @@ export function JobPage({ queue, rights, address }: Props & { readonly address: 
         <Copy text={link} label="Copy link" />
       </Title>
       <Problem error={error} />
+      <p role="status" class="notice">
+        {outcome}
+      </p>
       {data === null && error === null && <p class="faint">Searching…</p>}
       {data?.jobs.length === 0 && (
         <Empty>
-          <p>There is no such job.</p>
+          <p>{runId === undefined ? 'There is no such job.' : 'This job is gone.'}</p>
+          <a href={hrefWith(NO_JOB)}>Back to the list</a>
         </Empty>
       )}
       {data?.jobs.map(job => (
@@ -104,7 +105,8 @@ function OneJob({
 }): VNode {
   const { phase, status, record } = job
   const name = titleOf(job)
-  const ofStatus = rights.onQueue && rights.onSchedule && { queue: queue.name, id: status.id, onDone }
+  const ofStatus = rights.onQueue &&
+    rights.onSchedule && { queue: queue.name, id: status.id, runId: job.runId, onDone }
   const data = record?.isCut === false && typeof record.value === 'string' ? record.value : null
   return (
     <section class="job" aria-label={`Job ${printable(name)}`}>
@@ -139,7 +141,10 @@ function OneJob({
   )
 }
 
-function factsOf(job: FoundJob, { settings, isBullmq }: QueueView): Record<string, ComponentChildren> {
+function factsOf(
+  job: FoundJob,
+  { name: queue, settings, isBullmq }: QueueView,
+): Record<string, ComponentChildren> {
   const { name, phase, attempts, status, record } = job
   const worker = job.worker ?? status.worker
   const attemptsMax = status.attemptsMax ?? (isBullmq ? undefined : settings?.attempts)
@@ -161,7 +166,14 @@ function factsOf(job: FoundJob, { settings, isBullmq }: QueueView): Record<strin
     ...(status.priority && { Priority: count(status.priority) }),
     ...(status.progress != null && { Progress: <Progress json={status.progress} /> }),
     ...(worker != null && { Worker: printable(worker) }),
-    ...(record?.key != null && { Key: lineOf(record.key) }),
+    ...(record?.key != null && {
+      Key:
+        typeof record.key === 'string' ? (
+          <a href={keyHref(queue, record.key)}>{lineOf(record.key) || '""'}</a>
+        ) : (
+          lineOf(record.key)
+        ),
+    }),
   }
 }
 
@@ -226,10 +238,10 @@ function Text({
 }
 
 function Log({ queue: groupId, status }: { readonly queue: string; readonly status: JobStatus }): VNode {
-  const { id, logLines, finishedAt } = status
+  const { logLines, finishedAt } = status
   // A log that is at its limit changes without a change of its length.
   const { data, error } = useRead(
-    requestOf(routes.readTrackedJobs, { params: { groupId }, body: { log: { id } } }),
+    requestOf(routes.readTrackedJobs, { params: { groupId }, body: { log: nameOfStatus(status) } }),
     finishedAt === null ? 'pulse' : 'never',
     logLines,
   )
@@ -237,7 +249,7 @@ function Log({ queue: groupId, status }: { readonly queue: string; readonly stat
     <>
       <h2>Log</h2>
       <Problem error={error} />
-      {data?.log !== undefined && <pre>{data.log.map(line => printable(line)).join('\n')}</pre>}
+      {data?.log !== undefined && <pre>{data.log.map(line => printableLines(line)).join('\n')}</pre>}
     </>
   )
 }

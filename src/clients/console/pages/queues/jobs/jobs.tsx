@@ -4,9 +4,10 @@ import type { KeyView } from '../../../../../shared/protocol/rest/key-schemas.ts
 import type { FoundJob, JobPage } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import type { PhaseCounts, QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
+import { hiddenJobsText } from '../../../../../shared/protocol/rest/texts/hidden-jobs.ts'
 import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
-import { Empty, Problem } from '../../../parts/basics.tsx'
+import { AsOf, Empty, Problem, sentence } from '../../../parts/basics.tsx'
 import { PAGE_ROWS } from '../../../parts/table.tsx'
 import { hrefWith, useQuery } from '../../../state/route.ts'
 import { count } from '../../../text/numbers.ts'
@@ -61,6 +62,7 @@ export function Jobs({ queue, rights, ofKey }: Props & { readonly ofKey?: KeyVie
         counts={counts ?? queue.phases}
         after={after}
         ask={ask}
+        again={() => setRound(round + 1)}
       />
       {asked !== null &&
         ('bulk' in asked ? (
@@ -80,13 +82,23 @@ type FoundProps = Props & {
   readonly ask: (asked: Asked) => void
 }
 
-function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNode {
+function Found({
+  queue,
+  rights,
+  matches,
+  counts,
+  after,
+  ask,
+  again,
+}: FoundProps & { readonly again: () => void }): VNode {
   const { state, phases, filter } = matches
   const request = queueRequest(routes.searchJobs, queue.name, { state, ...filter, after, limit: PAGE_ROWS })
   // A search is too dear to be repeated unasked.
-  const { data, error } = useRead(request, filter === undefined ? 'pulse' : 'never')
+  const { data, error, at } = useRead(request, filter === undefined ? 'pulse' : 'never')
   // The list stands still while jobs are selected, or rows would move away under the pointer.
-  const [selection, setSelection] = useState<{ keys: ReadonlySet<string>; of: JobPage } | null>(null)
+  const [selection, setSelection] = useState<{ keys: ReadonlySet<string>; of: JobPage; at: number } | null>(
+    null,
+  )
   const page = selection?.of ?? data
   const failing = (['dead', 'retrying'] as const).find(one => phases.join() === one && queue.phases[one])
   if (page === null) return error === null ? <p class="faint">Searching…</p> : <Problem error={error} />
@@ -96,14 +108,22 @@ function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNod
   return (
     <>
       <Problem error={error} />
-      {!page.isComplete && <p class="notice">A partition has no leader, so some jobs are missing here.</p>}
+      {!page.isComplete && <p class="notice">The queue is being migrated, so some jobs are missing here.</p>}
+      {page.hiddenStates && <p class="notice">{sentence(hiddenJobsText(queue.name))}</p>}
       {failing && (
-        <Reasons queue={queue.name} state={failing} jobs={queue.phases[failing]!} filter={filter} />
+        <Reasons
+          queue={queue.name}
+          state={failing}
+          revision={`${queue.phases[failing]} ${queue.failed}`}
+          filter={filter}
+        />
       )}
       {page.jobs.length === 0 ? (
-        <Empty>
-          <p>{emptyText(matches, page.next !== null, after !== undefined)}</p>
-        </Empty>
+        !page.hiddenStates && (
+          <Empty>
+            <p>{emptyText(matches, page.next !== null, after !== undefined)}</p>
+          </Empty>
+        )
       ) : (
         <>
           {rights.onQueue && (
@@ -119,11 +139,14 @@ function Found({ queue, rights, matches, counts, after, ask }: FoundProps): VNod
             jobs={page.jobs}
             rights={rights}
             selected={selected}
-            select={keys => setSelection(keys.size === 0 ? null : { keys, of: page })}
+            select={keys =>
+              setSelection(keys.size === 0 ? null : { keys, of: page, at: selection?.at ?? at })
+            }
             ask={(action, jobs) => ask({ action, jobs })}
           />
         </>
       )}
+      {(filter !== undefined || selection !== null) && <AsOf at={selection?.at ?? at} again={again} />}
       <p class="pager">
         {after !== undefined && <a href={hrefWith({ after: null })}>First page</a>}
         {page.next !== null && (

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { commandLine } from '../../../../../shared/base/command-line.ts'
-import { printable } from '../../../../../shared/base/printable.ts'
+import { printable, printableLines } from '../../../../../shared/base/printable.ts'
 import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { queueRequest } from '../../../api/client.ts'
@@ -15,18 +15,16 @@ const REASONS_SHOWN = 5
 type Props = {
   readonly queue: string
   readonly state: 'dead' | 'retrying'
-  readonly jobs: number
+  /** It changes whenever the jobs in that state do. */
+  readonly revision: string
   readonly filter: DeadFilter | undefined
 }
 
 /** The dead or retrying jobs that match, counted by their reasons. */
-export function Reasons({ queue, state, jobs, filter }: Props): VNode | null {
-  // While jobs die by the hundred, each count would read them all again.
-  const round = Math.round(10 * Math.log2(jobs + 1))
+export function Reasons({ queue, state, revision, filter }: Props): VNode | null {
   const { data } = useRead(
     queueRequest(routes.countReasons, queue, { ...filter, ...(state === 'retrying' && { state }) }),
-    'never',
-    round,
+    { changeOf: revision },
   )
   if (data === null || data.count === 0) return null
   return (
@@ -39,9 +37,13 @@ export function Reasons({ queue, state, jobs, filter }: Props): VNode | null {
           { title: 'Jobs', is: 'number', cell: one => count(one.count) },
           {
             title: 'Reason',
-            is: 'wrap most',
+            is: 'wrap most lines',
             cell: ({ reason }) =>
-              reason === '' ? 'none' : <a href={hrefWith({ reason, after: null })}>{printable(reason)}</a>,
+              reason === '' ? (
+                'none'
+              ) : (
+                <a href={hrefWith({ reason, after: null })}>{printableLines(reason)}</a>
+              ),
           },
           {
             title: state === 'dead' ? 'Last died' : 'Last failed',

@@ -1,0 +1,5 @@
+import { scheduleNameOf } from '../../../base/schedule-name.ts'
+
+export function hiddenJobsText(queue: string): string {
+  return `some of its jobs are not shown: you lack the permission DESCRIBE on the topic ${scheduleNameOf(queue)}. An administrator gives it with --manage`
+}
