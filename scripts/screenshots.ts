@@ -31,6 +31,12 @@ const DETAILS = {
   settings: 'topics/orders/settings',
   group: 'groups/analytics',
   queue: 'queues/webhooks',
+  keys: 'queues/webhooks/keys?order=failures',
+  dead: 'queues/webhooks?state=dead',
+  repeating: 'queues/webhooks/repeating',
+  subscription: 'queues/invoices/subscription',
+  held: 'queues/invoices/keys?order=dead',
+  readers: 'topics/orders/queues',
   broker: 'brokers/103',
   diff: 'timeline?by=topics&from=12&to=99999',
   replay: 'timeline/replay?step=3',
@@ -96,6 +102,18 @@ webhooks.work(
   },
   { concurrency: 10, onError: () => {} },
 )
+
+await webhooks.repeat('daily-digest', { order: 'o-13' }, { every: '10s' })
+const invoices = await dmq.createQueue<{ id: string }>('invoices', {
+  topic: 'orders',
+  where: 'total > 20',
+  keyBy: 'customer.id',
+  order: 'key',
+  attempts: 1,
+})
+invoices.work(({ value }) => value.id.endsWith('13') && Promise.reject(new Error('no address')), {
+  onError: () => {},
+})
 
 let number = 10_000
 for (const end = Date.now() + TRAFFIC_MS; Date.now() < end; await sleep(250)) {

@@ -88,8 +88,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.go('topics/by-click/settings')
     await visit.press('Edit retention.ms')
     await visit.fill({ 'Value; empty for the default': '' })
-    await visit.sees(/60000 → 604800000/)
-    await visit.fill({ 'Type by-click to confirm': 'by-click' })
+    await visit.sees(/60 s → 7 days/)
     await visit.press('Save')
     await visit.rows('Settings', rows =>
       rows.some(row => row.slice(0, 3).join() === 'retention.ms,604800000 7 days,default'),

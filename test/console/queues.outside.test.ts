@@ -48,7 +48,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
 
     await visit.go('queues/mails')
-    await visit.sees(/^Jobs\s+Keys\s+Repeating\s+Workers\s+Partitions$/, 'main .tabs')
+    await visit.sees(/^Jobs\s+Keys\s+Repeating\s+Workers\s+Subscription$/, 'main .tabs')
     await visit.sees(
       /^all 6\s+scheduled 2\s+available 1\s+running 1\s+retrying 1\s+blocked 0\s+completed 0\s+dead 1$/,
       '.states',
@@ -62,7 +62,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
         ['retrying', 'waiting', 'busy', 'due'],
         ['scheduled', 'remind-ada', '', 'due'],
         ['scheduled', 'remind-bob', '', 'due'],
-        ['dead', MARKUP, `no address\\n${MARKUP}`, 'died'],
+        ['dead', MARKUP, `no address\n${MARKUP}`, 'died'],
       ],
     )
     await visit.sees(/^What has waited longest$/, 'details')
@@ -430,7 +430,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await until('the second run', async () => encoded.length === 2)
     assert.deepEqual(encoded, ['d.mov', 'd.mov'])
 
-    await visit.go('queues/{video}/partitions')
+    await visit.go('queues/{video}/subscription')
     await visit.rows('Partitions')
     assert.doesNotMatch(await visit.page.locator('main').innerText(), /Attempts|Backoff/)
   })

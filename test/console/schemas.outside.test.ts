@@ -42,7 +42,8 @@ describe('the console shows schemas, and records by them', unlessInstalled(CHROM
     await visit.sees(/Not decoded: the registry has no schema 99/, 'dialog')
     await visit.go('topics/orders?where=id+%3D+7')
     assert.deepEqual(await values(1), ['{"id":7}'])
-    await visit.sees(/dmq consume orders .*--decode/)
+    await visit.sees(/This leaves out records that cannot be decoded.*dmq consume orders .*--decode/s)
+    assert.doesNotMatch(await visit.page.locator('main').innerText(), /that is all/)
     await visit.page.locator('.records [data-row]').click()
     await visit.sees(/Schema 1: orders-value, version 1\s+{\s+"id": 7\s+}/, 'dialog')
     await visit.page.getByRole('link', { name: 'orders-value, version 1' }).click()
@@ -67,5 +68,20 @@ describe('the console shows schemas, and records by them', unlessInstalled(CHROM
     await visit.sees(/- +"name": "note"/, 'pre')
     await visit.go('schemas/hidden-value')
     await visit.sees(/TOPIC_AUTHORIZATION_FAILED/)
+  })
+
+  test('the list takes up a new version, and one that is not there shows no other', async () => {
+    await using visit = await open('schemas')
+    await visit.records('Subjects', ([one]) => one!['Latest version'] === '2')
+    const registry = registryAt(cluster.schemaRegistryUrl, {
+      authorization: `Basic ${btoa('shop:shop-secret')}`,
+    })
+    await registry.register('orders-value', order(optional('note'), optional('more')))
+    await visit.records('Subjects', ([one]) => one!['Latest version'] === '3')
+    await visit.go('schemas/orders-value')
+    await visit.sees(/more/, '.schema')
+    await visit.go('schemas/orders-value?version=9')
+    await visit.sees(/9/, '.problem')
+    assert.equal(await visit.page.locator('.schema').count(), 0)
   })
 })

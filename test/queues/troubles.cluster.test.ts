@@ -94,6 +94,20 @@ test('late originals: undo neither a later move nor a later resume', async () =>
   await scene.write('POST', '/queues/moved/resume')
   await pause()
   assert.equal((await scene.describe('moved')).isPaused, false)
+
+  const limit = (maxRunning: number, key: string) =>
+    served(() =>
+      ask(
+        'POST',
+        `${cluster.storage[0]!.url}/api/v1/storage/queues/moved/limits`,
+        { maxRunning },
+        { 'idempotency-key': key },
+      ),
+    )
+  await limit(3, 'early')
+  await limit(5, 'later')
+  await limit(3, 'early')
+  assert.equal((await scene.describe('moved')).settings!.maxRunning, 5)
 })
 
 test('the configs of all brokers are the defaults of queues', async () => {

@@ -90,6 +90,7 @@ async function lossesOf({ client }: Session, nodes: StorageNodes, topic: Shorten
   return retentionLosses({
     ...topic,
     logs,
+    now: Date.now(),
     planBefore: async query =>
       client
         .at(await nodes.next())

@@ -87,3 +87,11 @@ test('a partition that is behind names who reads it; one without a leader says w
   const many = Array.from({ length: 30 }, (_, partition) => ({ ...offsets[0]!, partition }))
   assert.equal(findingTexts({ offsets: many }).at(-1), '10 more partitions behind, for less time')
 })
+
+test('a consumer that has just committed is slow, and not said to have committed nothing', () => {
+  const causeAt = (now: number) =>
+    explainGroup({ ...group, now, offsets: [{ ...read, lag: 900, lagMs: 600_000 }] }, () => [])[0]!
+      .because[0]!.what
+  assert.match(causeAt(6_000), /reads it, and commits, but has not caught up$/)
+  assert.match(causeAt(600_000), /reads it, and has committed nothing$/)
+})

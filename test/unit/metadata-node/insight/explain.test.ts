@@ -268,7 +268,7 @@ test('a broker that is not drained names what keeps it, and says when it is', ()
   machine.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: 'DRAIN' })
   const [found] = machine.explainedBroker(1)
   assert.deepEqual(lines(found!), [
-    'broker 1 is not drained yet: it still leads 1 partition',
+    'broker 1 is stuck draining: it still leads 1 partition',
     '  alone-0: it has no other replica; decommission moves it',
   ])
   assert.equal(found!.since, machine.index * 1000)
@@ -280,7 +280,7 @@ test('partitions that keep a broker for the same reason are named together', () 
   const machine = cluster().withTopic('alone', [[1], [1]])
   machine.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: 'DRAIN' })
   assert.deepEqual(lines(machine.explainedBroker(1)[0]!), [
-    'broker 1 is not drained yet: it still leads 2 partitions',
+    'broker 1 is stuck draining: it still leads 2 partitions',
     '  alone-0, alone-1: it has no other replica; decommission moves it',
   ])
 })

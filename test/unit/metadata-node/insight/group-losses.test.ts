@@ -5,7 +5,9 @@ import { retentionFindingsOfAll } from '../../../../src/metadata-node/insight/ex
 import { GroupLags } from '../../../../src/metadata-node/insight/figures/group-lags.ts'
 import type { CommittedAt, GroupLag } from '../../../../src/metadata-node/insight/figures/round.ts'
 import { retentionLogger } from '../../../../src/server/metadata/group-events.ts'
+import { keepStandings } from '../../../../src/server/metadata/saved-standings.ts'
 import { MissedReads } from '../../../../src/storage-node/broker/missed-reads.ts'
+import { MemoryDisk } from '../../../../src/testing/memory-disk.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
 
 const HOUR_MS = 3_600_000
@@ -70,6 +72,20 @@ test('lost records: markers that were seen behind the committed offset are no lo
   await lostAt(97)
   log.start = 101
   assert.equal(await lostAt(97), 1)
+})
+
+test('lost records: a node that restarts still knows the markers that it has seen', async () => {
+  const disk = new MemoryDisk()
+  disk.makeFolder('/data')
+  const [first, second] = [scene({ markers: [97, 98, 99] }), scene({ markers: [97, 98, 99] })]
+  const save = keepStandings(disk, '/data', first.lags.losses)
+  await first.lostAt(97)
+  save()
+  keepStandings(disk, '/data', second.lags.losses)
+  second.log.start = 100
+  assert.equal(await second.lostAt(97), 0)
+  second.log.start = second.log.end = 102
+  assert.equal(await second.lostAt(97), 2)
 })
 
 test('lost records: a single offset that nobody saw is taken for a marker, unless there are no transactions', async () => {

@@ -58,6 +58,18 @@ test('audit: repeats become one event with their count when the minute ends, als
   )
 })
 
+test('audit: the count of repeats has their times, and not that of its writing', async () => {
+  const { scene, audit, stored } = audited()
+  const began = Math.floor(scene.clock.epoch())
+  for (const _ of [0, 1, 2]) {
+    audit.loggedIn(user('app'))
+    await scene.clock.pass(1_000)
+  }
+  await scene.clock.pass(60_000)
+  const { since, time } = stored().at(-1)!
+  assert.deepEqual([Date.parse(since!) - began, Date.parse(time) - began], [1_000, 2_000])
+})
+
 test("audit: a user's flood hides neither another's refusal nor its own deletion, in the events and in the node's log", () => {
   const { scene, audit, stored } = audited()
   for (let i = 0; i < 1_500; i++) {

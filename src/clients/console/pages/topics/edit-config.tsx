@@ -10,6 +10,7 @@ import type { TopicConfigs } from '../../../../shared/protocol/rest/overview-sch
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { retentionLosses } from '../../../../shared/protocol/rest/texts/retention-losses.ts'
 import { read, write } from '../../api/client.ts'
+import { now } from '../../api/feed.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 import { Field, useFields } from '../../parts/fields.tsx'
 import { Change } from '../../parts/partition-changes.tsx'
@@ -100,6 +101,7 @@ function useLosses({ name, partitions }: TopicFigures, shortening: Shortening | 
       retentionLosses({
         ...shortening,
         partitions,
+        now: now.value,
         logs: (await read(routes.topicLogs, { params: { name } })).partitions,
         planBefore: query =>
           read(routes.relayedDeleteRecords, { params: { topic: name }, query }).catch(() => null),

@@ -9,6 +9,8 @@ import type * as routes from '../routes.ts'
 
 export type ShortenedTopic = Shortening & {
   readonly partitions: number
+  /** Epoch milliseconds. */
+  readonly now: number
   readonly logs: AnswerOf<typeof routes.topicLogs>['partitions']
   /** Plans a deletion of records. Null: this user may not ask, or the topic deletes nothing so far. */
   readonly planBefore: (query: {
@@ -26,7 +28,7 @@ export async function retentionLosses(topic: ShortenedTopic): Promise<string[]> 
   if (records === 0) return losses
 
   if (olderThanMs !== null) {
-    const time = Math.max(0, Date.now() - olderThanMs)
+    const time = Math.max(0, topic.now - olderThanMs)
     const plan = await topic.planBefore({ before: new Date(time).toISOString(), validateOnly: true })
     const old = plan === null ? records : sum(plan.partitions.map(({ from, to }) => to - from))
     if (old > 0) losses.push(`up to ${counted(old, 'record')} from before ${timeText(time)}`)

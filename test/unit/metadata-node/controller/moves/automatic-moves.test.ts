@@ -211,6 +211,52 @@ describe('a rebalance', () => {
   })
 })
 
+describe('a rebalance with a stored plan', () => {
+  /** Six of nine partitions are to leave broker 1. */
+  async function begun(movesMax = 1_000) {
+    const { stage, moves } = await staged([1, 2, 3], Array(9).fill([1]))
+    const levels = { 'metadata.version': FEATURES['metadata.version'].max }
+    await stage.proposer.propose({ type: 'UpdateFeaturesCommand', levels })
+    const plan = await moves.planRebalance(movesMax)
+    await moves.rebalance(WRITE, plan)
+    async function run(): Promise<number[]> {
+      for (let i = 0; i < 8; i++) {
+        await stage.pass(1_000, 1, 2, 3)
+        await catchUp(stage)
+      }
+      const { image } = stage.metadata
+      return image.partitionsOf(image.topic('t')!).map(({ replicas }) => replicas[0]!)
+    }
+    const planned = Array.from(
+      { length: 9 },
+      (_, id) => plan.moves.find(one => one.partition === id)?.to[0] ?? 1,
+    )
+    return { stage, moves, planned, run }
+  }
+
+  test('makes those moves and no others, although a new topic has made the load uneven', async () => {
+    const { stage, moves, planned, run } = await begun()
+    await stage.withTopic('u', Array(6).fill([2]))
+    assert.deepEqual(await run(), planned)
+    assert.deepEqual([moves.isRebalancing, stage.metadata.image.countsOf(2).replicas], [false, 9])
+  })
+
+  test('waits for a broker that is drained, and leaves out one that is decommissioned', async () => {
+    const { stage, moves, planned, run } = await begun()
+    const without3 = planned.map(id => (id === 3 ? 1 : id))
+    await stage.brokers.drain(3, 'DRAIN', WRITE)
+    assert.deepEqual([await run(), moves.rebalanceLeft.length], [without3, 3])
+    await stage.brokers.drain(3, 'DECOMMISSION', WRITE)
+    assert.deepEqual([await run(), moves.isRebalancing], [without3, false])
+  })
+
+  test('that was cut goes on until the load is even', async () => {
+    const { moves, run } = await begun(2)
+    assert.deepEqual((await run()).sort(), [1, 1, 1, 2, 2, 2, 3, 3, 3])
+    assert.equal(moves.isRebalancing, false)
+  })
+})
+
 describe('a rebalance and the next controller', () => {
   /** Begins a rebalance of four moves. One of them is under way when the controller changes. */
   async function changed(level: number) {

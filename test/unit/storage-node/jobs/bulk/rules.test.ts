@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { PHASES_OF } from '../../../../../src/shared/protocol/rest/job-phases.ts'
+import { verdictOn } from '../../../../../src/storage-node/jobs/bulk/rules.ts'
+
+const SHOWN = { offset: 50, sequence: 10, shown: { at: 1_000, ends: [20] } }
+const failedAt = (at: number) => ({ failures: [{ at, reason: 'down' }] })
+const dead = (finishedAt: number) => ({ list: 'failed', finishedAt, ...failedAt(finishedAt) })
+
+const CASES = [
+  ['a job that was dead', dead(900), 'dead', ['dead'], {}, 'taken'],
+  ['one that has died since', dead(1_001), 'dead', ['dead'], {}, 'left'],
+  ['one that was sent since', { serial: 11 }, 'available', ['available'], {}, 'left'],
+  ['one that has begun since', { list: 'active', startedAt: 1_001 }, 'running', ['running'], {}, 'left'],
+  [
+    'the same, where all unfinished ones are meant',
+    { list: 'active', startedAt: 1_001 },
+    'running',
+    PHASES_OF.unfinished,
+    {},
+    'taken',
+  ],
+  [
+    'one with a newer reason, under a filter on reasons',
+    failedAt(1_001),
+    'retrying',
+    PHASES_OF.unfinished,
+    { reason: 'down' },
+    'left',
+  ],
+  [
+    'an event that was counted as unread',
+    { serial: 11, origin: '@0-19' },
+    'available',
+    ['available'],
+    {},
+    'taken',
+  ],
+  ['an event that has come since', { serial: 11, origin: '@0-20' }, 'available', ['available'], {}, 'left'],
+] as const
+
+for (const [what, facts, phase, phases, filter, verdict] of CASES)
+  test(`a removal of what was shown: ${what} is ${verdict}`, () => {
+    const status: any = { list: 'ready', serial: 5, turn: 5, ...facts }
+    assert.equal(verdictOn(status, phase, { action: 'remove', phases: [...phases], filter }, SHOWN), verdict)
+  })
