@@ -103,7 +103,7 @@ describe('an administrator gives teams their queues', unlessInstalled(CHROMIUM),
 
   test('an audit entry begins with who got which permission, and is whole', async () => {
     await admin.go('audit?topic=orders&type=change')
-    const cell = admin.page.locator('td.most', { hasText: /^ACL added: User:taem may/ })
+    const cell = admin.page.locator('td.most', { hasText: /^ACL added: User:taem is allowed READ/ })
     await until('the event is stored', async () => {
       await admin.press('Read again')
       await admin.sees(/As it was/)

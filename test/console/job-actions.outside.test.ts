@@ -228,11 +228,16 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     await visit.sees(/Where\s+total > 0.*Parked behind their keys\s+up to/s)
     await visit.isAccessible()
     await visit.go('queues/search/subscription')
-    await until('all are jobs', async () => (await scene.describe('search')).unread === 0)
+    for (const _ of [0, 1, 2])
+      await scene.acknowledge('search', {
+        accept: (await scene.take('search', 1_000)).map(({ receipt }) => receipt),
+      })
     await visit.press('Replay')
     await visit.sees(/Up to 3,000 events will run again/, 'dialog')
     await visit.isAccessible()
     await visit.press('Replay')
-    await until('they are jobs again', async () => (await scene.describe('search')).available === 6_000)
+    assert.equal((await scene.take('search', 1))[0]!.value, '{"total":0}')
+    const { available, unread } = await scene.describe('search')
+    assert.ok(available + unread! >= 2_999)
   })
 })

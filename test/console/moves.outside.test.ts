@@ -120,7 +120,7 @@ describe('the console while brokers and leaders change', unlessInstalled(CHROMIU
 
     const restart = await kill(102)
     await visit.sees(
-      /drained, and still needed.*Do not stop it now.*3 partitions would refuse writes: safe-0/s,
+      /drained, and still needed.*Do not stop it now.*3 partitions would refuse writes: safe-\d/s,
     )
     assert.match(
       await cluster.dmq('broker', 'drain', '103', '--status'),

@@ -56,7 +56,7 @@ export function QueuePage({
   const onSchedule = useRights(schedule === undefined ? null : { topic: schedule })?.topic ?? []
   const rights = {
     onQueue: onGroup.includes('READ'),
-    onSchedule: schedule === undefined || onSchedule.includes('WRITE'),
+    onSchedule: onSchedule.includes('WRITE'),
   }
   const query = useQuery()
   const address = addressIn(query)
