@@ -50,12 +50,12 @@ function run(
         signal?.throwIfAborted()
         return await write(routes.changeJobs, { ...ofGroup(queue), body })
       } catch (error) {
-        if (
-          !(error instanceof RequestFailed && error.mayRetry) ||
-          (body.after === undefined && body.asOf === undefined) ||
-          tries === RETRY.times
-        )
-          throw error
+        // A step can be repeated, also if nobody knows whether it was carried out.
+        const isStep = (body.after ?? body.asOf) !== undefined
+        const mayPass =
+          error instanceof RequestFailed &&
+          (error.mayRetry || error.isOutcomeUnknown || error.code === 'NO_ANSWER')
+        if (!isStep || !mayPass || tries === RETRY.times) throw error
         await new Promise(resolve => setTimeout(resolve, RETRY.ms))
       }
   }
