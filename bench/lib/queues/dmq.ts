@@ -19,8 +19,10 @@ type Settings = Omit<CreateQueueBody, 'name'> & {
 /** DMQ with its defaults. Every storage node has a copy of each job. */
 export class DmqQueues {
   readonly storage: readonly NodeProcess[]
+  /** The addresses of their Kafka listeners. */
+  readonly brokers: readonly string[]
+  readonly connection: Connection
   readonly #group: Group
-  readonly #connection: Connection
   /** The built library, for other processes. */
   readonly #library: string
   #queues = 0
@@ -38,19 +40,22 @@ export class DmqQueues {
     const library = join(checkout ?? root, 'dist/queue/index.js')
     const urls = nodes.storage.map(({ url }) => url)
     const client = checkout === undefined ? { connect } : await import(library)
-    return new DmqQueues(nodes.group, nodes.storage, client.connect({ urls, timeoutMs }), library)
+    const brokers = urls.map((url, i) => `${new URL(url).hostname}:${ports[i]}`)
+    return new DmqQueues(nodes.group, nodes.storage, brokers, client.connect({ urls, timeoutMs }), library)
   }
 
   private constructor(
     group: Group,
     storage: readonly NodeProcess[],
+    brokers: readonly string[],
     connection: Connection,
     library: string,
   ) {
     this.#library = library
     this.#group = group
     this.storage = storage
-    this.#connection = connection
+    this.brokers = brokers
+    this.connection = connection
   }
 
   /** `name`: that of its row. It has one partition, as the queues of BullMQ and RabbitMQ are one list. */
@@ -64,7 +69,7 @@ export class DmqQueues {
     }
     const url = `${await this.#metadataUrl()}/queues`
     await until('a queue', async () => [200, 201].includes((await request('POST', url, body)).status))
-    const queue = this.#connection.queue<Value>(body.name)
+    const queue = this.connection.queue<Value>(body.name)
     let sent = 0
     return {
       name,
@@ -98,7 +103,7 @@ export class DmqQueues {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#connection.close({ graceMs: 0 })
+    await this.connection.close({ graceMs: 0 })
     await Promise.all(this.storage.map(node => node.end(LAST_SIGNAL)))
     await this.#group.stop()
   }
