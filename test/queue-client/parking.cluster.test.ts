@@ -159,8 +159,10 @@ test('retention waits for parked events, and those that are deleted anyway are c
   await parked(queue, 'acme', 8)
   await scene.cluster.advance(3 * HOUR_MS)
   assert.equal((await dmq('topic', 'delete-records', 'kept', '--partition', '0', '--before', '5')).err, '')
+  const described = async () => JSON.parse((await dmq('queue', 'describe', 'kept', '--json')).out)
+  assert.partialDeepStrictEqual(await described(), { deleted: 3, unread: 5 })
   assert.deepEqual(await valuesOf(queue), [0, 1, ...numbers(5, 5)])
-  assert.equal(JSON.parse((await dmq('queue', 'describe', 'kept', '--json')).out).deleted, 3)
+  assert.equal((await described()).deleted, 3)
 })
 
 test('the parked events of a topic that is made again are gone', async () => {
@@ -186,6 +188,46 @@ test('parked events keep the where and the keyBy by which they were read', async
     (await drain(queue)).map(({ key, value }) => [key, value.n]),
     numbers(10).map(n => ['acme', n]),
   )
+})
+
+test('a purge by key takes the parked events that are shown under that key, whatever keyBy is now', async () => {
+  const queue = await create('owners', { fair: true, keyBy: 'tenant' })
+  for (const [tenant, owner] of [
+    ['acme', 'zed'],
+    ['zed', 'acme'],
+  ])
+    await write(
+      'owners',
+      null,
+      numbers(10).map(n => ({ n, tenant, owner })),
+    )
+  await parked(queue, 'zed', 8)
+  await create('owners', { keyBy: 'owner' })
+  await queue.purge({ key: 'acme' })
+  assert.deepEqual(
+    (await drain(queue)).map(({ key, value }) => [key, value.n]),
+    numbers(10).map(n => ['zed', n]),
+  )
+})
+
+test('a key with too many jobs in a backoff says why its parked events do not run', async () => {
+  const queue = await create('backed-off', {
+    fair: true,
+    backoff: 'fixed',
+    backoffMs: HOUR_MS,
+    backoffMaxMs: HOUR_MS,
+  })
+  await write('backed-off', 'acme', numbers(60))
+  await using _ = queue.work(() => Promise.reject(new Error('down')), QUIETLY)
+  await until('it is stopped', async () => {
+    const { limitedBy, available, running } = await queue.key('acme')
+    return limitedBy === 'backoff' && available + running === 0
+  })
+  const { startable, unread, subscription } = JSON.parse(
+    (await dmq('queue', 'describe', 'backed-off', '--json')).out,
+  )
+  assert.ok(unread > 0)
+  assert.deepEqual([startable, subscription.parkedBlocked], [0, unread])
 })
 
 test('events that ran under another keyBy do not run again when the first one is back', async () => {

@@ -193,7 +193,7 @@ describe('a queue that takes over from its share group', () => {
     const queue = await group.becomeQueue()
     await until('some are jobs', async () => (await queue.read({})).counts.waiting > 0)
     assert.equal((await scene.write('GET', '/queues/large')).isComplete, false)
-    await assert.rejects(skipUnread(queue.leader().dispatch.subscription, undefined), /still taking over/)
+    await assert.rejects(skipUnread(queue.leader().dispatch.subscription, {}), /still taking over/)
     away.restore()
     await queue.bounce()
     const { available, unread } = await scene.describe('large')

@@ -14,8 +14,12 @@ export const Tally = Type.Partial(Type.Record(Type.Enum(PHASES), number))
 /** Jobs by their phases. */
 export type Tally = Static<typeof Tally>
 
-export const Shown = Type.Object({ at: number, ends: Type.Optional(Type.Array(number)) })
-/** When somebody was shown the count of a change, by the clock of the queue, and where the partitions of its topic ended then. */
+export const ShownEvents = Type.Object({ topicId: Type.String(), ends: Type.Array(number), unread: number })
+/** The unread events of a count, and where the partitions of their topic ended. */
+export type ShownEvents = Static<typeof ShownEvents>
+
+export const Shown = Type.Object({ at: number, events: Type.Optional(ShownEvents) })
+/** When somebody was shown the count of a change, by the clock of the queue. */
 export type Shown = Static<typeof Shown>
 
 export const Boundary = Type.Object({ offset: number, sequence: number, shown: Type.Optional(Shown) })

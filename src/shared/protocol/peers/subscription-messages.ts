@@ -6,6 +6,7 @@ import { bool, bytes, i32, i64, list, oneOf, optional, struct, uuid } from '../k
 import { DeadFilter } from '../rest/letter-schemas.ts'
 import { ReplayBody } from '../rest/queue-schemas.ts'
 import type { SubscriptionView } from '../rest/queue-view-schemas.ts'
+import { Shown } from './bulk-messages.ts'
 import { binaryMessage } from './message.ts'
 import { toSchedule } from './to-schedule.ts'
 
@@ -54,7 +55,11 @@ export const showCursor = { ...toSchedule('subscription-cursor', {}, CommittedCu
 export const skipUnread = {
   ...toSchedule(
     'subscription-skip',
-    { filter: Type.Optional(DeadFilter), before: Type.Optional(Type.Array(Type.Number())) },
+    {
+      filter: Type.Optional(DeadFilter),
+      shown: Type.Optional(Shown),
+      sparesParked: Type.Optional(Type.Boolean()),
+    },
     Type.Number(),
   ),
   since,
@@ -71,6 +76,8 @@ export type CursorFacts = Pick<SubscriptionView, 'stoppedBy' | 'fault' | 'parked
   readonly lost: readonly number[]
   readonly replaying: readonly number[]
   readonly parked: readonly number[]
+  /** No parked event lies before these offsets. */
+  readonly parkedFrom: readonly number[]
   /** The parked events that the limits of their keys would let begin. */
   readonly parkedStartable: number
 }

@@ -73,7 +73,9 @@ export const ChangedJobs = Type.Object({
     count('events that are no jobs yet. Those that match the filter are skipped, and are in no other count'),
   ),
   staysParked: Type.Optional(
-    count('unread events behind blocked jobs. They stay, since the change takes no available jobs'),
+    count(
+      'unread events that wait behind the jobs of their keys. They stay, since the change does not take both available and blocked jobs',
+    ),
   ),
   left: Type.Optional(count('how many jobs are still to be looked at')),
   flows: Type.Optional(FlowsTouched),

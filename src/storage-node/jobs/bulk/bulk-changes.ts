@@ -9,7 +9,8 @@ import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
 import type { AwaitedChange, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
 import type { PendingChanges } from '../flows/pending.ts'
 import { hasKind } from '../log/job-keys.ts'
-import type { Status } from '../rules/status.ts'
+import { NO_KEY } from '../rules/keys/lane.ts'
+import { isRunnable, type Status } from '../rules/status.ts'
 import { awaitedSince, awaitedTogether } from '../store/changes/awaited.ts'
 import { move } from '../store/changes/changes.ts'
 import { tooLarge } from '../store/changes/requests.ts'
@@ -234,6 +235,7 @@ function take(
   const phase = phaseOfStatus(status, part.waitsForKey === true)
   const verdict = verdictOn(status, phase, wanted, boundary)
   if (verdict === 'left' || !matches(transaction, status, test)) return
+  if (isBlockedOrFreedSince(store, status, wanted, boundary)) return
   if (verdict === 'spared') return verdict
 
   // A parent that comes later in the selection would die of the end of its child, and stay.
@@ -291,4 +293,20 @@ function freeId(transaction: Transaction, { id }: Selected, { boundary, isDryRun
   if (note.addedAt === undefined || note.expiresAt === null) return
   const holder = transaction.status(note.value)
   if (holder === undefined || wasThereAt(holder, boundary)) transaction.setNote(note.name, null)
+}
+
+/** No status tells when its key has begun or ceased to block it. */
+function isBlockedOrFreedSince(
+  { keys }: Store,
+  status: Status,
+  { phases }: Wanted,
+  { shown }: Boundary,
+): boolean {
+  if (
+    shown === undefined ||
+    !isRunnable(status) ||
+    phases.includes('available') === phases.includes('blocked')
+  )
+    return false
+  return keys.lanes?.isSettledSince(status.keyHash ?? NO_KEY, shown.at) === false
 }

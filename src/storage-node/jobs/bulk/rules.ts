@@ -4,7 +4,8 @@ import type { Boundary, Shown, Wanted } from '../../../shared/protocol/peers/bul
 import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
 import { PHASES_OF, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
-import { isCancelled, isFinished, originOf, type Status } from '../rules/status.ts'
+import { isCancelled, isFinished, isRunnable, originOf, type Status } from '../rules/status.ts'
+import { generationIn } from '../subscription/cursor.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, waitsForKey: boolean): Phase {
@@ -28,20 +29,30 @@ export function wasThereAt({ serial, dataAt, revision }: Status, { offset, seque
   return serial === undefined ? dataAt < offset || revision > 0 : serial <= sequence
 }
 
-/** True for a job that was an unread event when the count was shown. */
-function wasUnreadAt(status: Status, { ends = [] }: Shown): boolean {
+/** True for a job that was an unread event when the count was shown. Generations follow the time. */
+function wasUnreadAt(status: Status, { at, events }: Shown): boolean {
   const origin = originOf(status)
-  return origin !== undefined && origin.offset < (ends[origin.partition] ?? 0)
+  if (origin === undefined || generationIn(status.runId ?? '') > at) return false
+  return origin.offset < (events?.ends[origin.partition] ?? 0)
+}
+
+/** Returns when a job has last come into the state that it has, as far as its status tells. */
+function changedAt(status: Status): number {
+  // A replay makes its jobs available as it reads their events.
+  const isFreshEvent = status.origin !== undefined && status.starts === 0 && status.failures === undefined
+  const dueAt = isRunnable(status) && !isFreshEvent ? (status.availableAt ?? 0) : 0
+  return Math.max(dueAt, lastSetbackOf(status)?.at ?? 0, status.startedAt ?? 0, status.finishedAt ?? 0)
 }
 
 /** False: the job may have come to match since the count was shown, by a new state or a new reason. */
 function hasMatchedSince(status: Status, { phases, filter = {} }: Wanted, { at }: Shown): boolean {
   const failedAt = lastSetbackOf(status)?.at ?? 0
   if ((filter.reason ?? filter.reasonGroup ?? filter.search) !== undefined && failedAt > at) return false
-  // Between the unfinished states jobs move all the time. Who takes all of those means such a job too.
-  if (PHASES_OF.unfinished.every(one => phases.includes(one)))
-    return !isFinished(status) || status.finishedAt <= at || phases.includes('completed')
-  return Math.max(failedAt, status.startedAt ?? 0, status.finishedAt ?? 0) <= at
+  if (!PHASES_OF.unfinished.every(one => phases.includes(one))) return changedAt(status) <= at
+  // Between the unfinished states jobs move all the time. Who takes all of those means such a job too, but none that was dead.
+  if (isFinished(status)) return status.finishedAt <= at || phases.includes('completed')
+  const wasDead = status.failures !== undefined && status.attempts === 0 && (status.availableAt ?? 0) > at
+  return !wasDead || phases.includes('dead')
 }
 
 function wasCounted(status: Status, wanted: Wanted, boundary: Boundary): boolean {

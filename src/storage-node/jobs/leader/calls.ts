@@ -107,8 +107,8 @@ export const LEADER_CALLS = {
     return true
   }),
   cursor: call(messages.showCursor, ({ dispatch }) => dispatch.subscription.committed()),
-  skipUnread: call(messages.skipUnread, ({ dispatch }, { filter, before }) =>
-    skipUnread(dispatch.subscription, filter, before),
+  skipUnread: call(messages.skipUnread, ({ dispatch }, request) =>
+    skipUnread(dispatch.subscription, request),
   ),
   replay: call(messages.replayEvents, ({ dispatch }, { body }) => replay(dispatch.subscription, body)),
 

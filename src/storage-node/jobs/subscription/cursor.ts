@@ -21,6 +21,9 @@ export type Purge = {
   readonly ends: Offsets
   readonly generation: number
   readonly keyBy?: string | undefined
+  /** How far each replay had read, by its generation, and the cursor under 0. Events before that were parked. */
+  readonly readTo?: Readonly<Record<number, Offsets>>
+  readonly sparesParked?: boolean | undefined
 }
 
 /** The offsets from `ends` on may have had jobs in the time that the restore has undone. So their jobs have `generation` in their run ids. */
@@ -227,26 +230,43 @@ export function withMergeEnd(cursor: Cursor, replay: number | null, mergedTo: nu
   return { ...cursor, replays }
 }
 
-/** Skips the events before `ends`, and those of all replays. With a filter only the matching ones, once they are reached. */
+/**
+ * Skips the events before `ends`, and those of the replays. With a filter only the matching ones, once they are reached. `asOf`: replays that
+ * have begun later stay.
+ */
 export function purged(
   cursor: Cursor,
   ends: Offsets,
   filter: DeadFilter | undefined,
-  keyBy?: string,
+  {
+    asOf = Number.POSITIVE_INFINITY,
+    ...rest
+  }: Pick<Purge, 'keyBy' | 'sparesParked'> & { asOf?: number | undefined } = {},
 ): Cursor {
-  if (filter !== undefined)
+  const generation = Math.min(asOf, cursor.lastGeneration)
+  if (filter !== undefined || generation < cursor.lastGeneration || rest.sparesParked) {
+    const readTo = Object.fromEntries([
+      [0, cursor.next],
+      ...cursor.replays.map(one => [one.generation, one.next]),
+    ])
     return tidied({
       ...cursor,
-      purges: [...cursor.purges, { filter, ends, generation: cursor.lastGeneration, keyBy }],
+      purges: [...cursor.purges, { filter: filter ?? {}, ends, generation, readTo, ...rest }],
     })
+  }
   const next = cursor.next.map((one, i) => Math.max(one, ends[i] ?? 0))
   const epochs = cursor.epochs.map((epoch, i) => (next[i] === cursor.next[i] ? epoch : NO_EPOCH))
   return tidied({ ...cursor, next, epochs, lost: next.map(() => 0), replays: [], parkedBefore: [] })
 }
 
 /** True if a purge has come after an event, and before its job. */
-export function isPurgeOf({ ends, generation }: Purge, { partition, replay }: Lane, offset: number): boolean {
-  return replay === null ? offset < (ends[partition] ?? 0) : replay <= generation
+export function isPurgeOf(purge: Purge, lane: Lane, offset: number): boolean {
+  if (purge.sparesParked && wasParkedAt(purge, lane, offset)) return false
+  return lane.replay === null ? offset < (purge.ends[lane.partition] ?? 0) : lane.replay <= purge.generation
+}
+
+export function wasParkedAt({ readTo }: Purge, { partition, replay }: Lane, offset: number): boolean {
+  return readTo !== undefined && offset < (readTo[replay ?? 0]?.[partition] ?? Number.POSITIVE_INFINITY)
 }
 
 /** `isAwaited`: parked events may match a purge. It is the same object if all are needed. */
@@ -317,6 +337,11 @@ export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: num
   const ofRestore = cursor.restores?.findLast(({ ends }) => offset >= (ends[partition] ?? 0))?.generation ?? 0
   const generation = replay ?? Math.max(ofCut, ofRestore)
   return `${partition}-${offset}${generation === 0 ? '' : `@${generation.toString(36)}`}`
+}
+
+/** Returns the generation in the run id of an event's job; 0: it has none. */
+export function generationIn(runId: string): number {
+  return Number.parseInt(/^\d+-\d+@([0-9a-z]+)$/.exec(runId)?.[1] ?? '0', 36)
 }
 
 /** True if the cursor has yet to reach some of these offsets. */

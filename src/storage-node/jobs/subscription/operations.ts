@@ -4,8 +4,9 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type * as messages from '../../../shared/protocol/peers/subscription-messages.ts'
 import type { ReplayBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Store } from '../store/store.ts'
@@ -29,13 +30,13 @@ const PURGES_LENGTH_MAX = 100_000
 /** Resolves with the number of unread events. With a filter, only those of them that match are skipped. */
 export async function skipUnread(
   subscription: Subscription,
-  filter: DeadFilter | undefined,
-  upTo?: readonly number[],
+  { filter, shown, sparesParked }: Omit<RequestIn<typeof messages.skipUnread>, 'topicId'>,
 ): Promise<number> {
   const { store, cursor, topics, parked } = subscription
   requireSupport(store.broker.clusterView.image.cluster, QUEUES_SUBSCRIBE, 'to purge unread events needs')
   const topic = await cursor.follow()
-  if (topic === null) return 0
+  if (topic === null || (shown !== undefined && shown.events?.topicId !== topic.id)) return 0
+  const upTo = shown?.events?.ends
   if (isBefore(cursor.latest, cursor.latest.takeOver?.met))
     throw new DmqError(
       'LEADER_NOT_AVAILABLE',
@@ -51,8 +52,12 @@ export async function skipUnread(
   await parked.ready()
   let parkedEvents = 0
   const before = await change(subscription, topic, latest => {
-    parkedEvents = sumOf(parked.counts(latest.next.length).parked)
-    const all = purged(latest, ends, matching, store.rules.subscription!.keyBy)
+    parkedEvents = sparesParked ? 0 : sumOf(parked.counts(latest.next.length).parked)
+    const all = purged(latest, ends, matching, {
+      keyBy: store.rules.subscription!.keyBy,
+      asOf: shown?.at,
+      sparesParked,
+    })
     const next = withoutPassedPurges(all, purge => parked.awaits(purge))
     if (JSON.stringify(next.purges).length <= PURGES_LENGTH_MAX) return next
     throw new DmqError(
@@ -64,7 +69,9 @@ export async function skipUnread(
   // Behind an open transaction, no leader can tell yet which offsets will be events.
   const unsure = sumOf(ends.map((end, i) => Math.max(0, end - Math.max(stable[i]!, before.next[i] ?? 0))))
   const sure = await countBetween(store, topic, before.next, stable)
-  return sumOf(leftOf(before.replays, before.next.length)) + parkedEvents + sure + unsure
+  const unread = sumOf(leftOf(before.replays, before.next.length)) + parkedEvents + sure + unsure
+  // Replays and parked events may have come since.
+  return Math.min(unread, shown?.events?.unread ?? unread)
 }
 
 /** Counts the committed records, as far as their leaders answer. */

@@ -9,7 +9,7 @@ import { withoutLimit } from '../store/capacity.ts'
 import { type JobTest, jobTestOf } from '../store/job-filter.ts'
 import type { OpenTransaction, Transaction } from '../store/transaction.ts'
 import { addEvent, isMatchOf, type Placing } from './add-event.ts'
-import { type Cursor, isPurgeOf, moved, rangeOf, runIdAt, withMergeEnd } from './cursor.ts'
+import { type Cursor, isPurgeOf, moved, rangeOf, runIdAt, wasParkedAt, withMergeEnd } from './cursor.ts'
 import type { EventJob } from './event-job.ts'
 import { keyedBy, parkingKeyOf } from './event-job.ts'
 import type { ParkedKeys } from './parking/parked-keys.ts'
@@ -123,7 +123,9 @@ export function isPurged(cursor: Cursor, origin: Origin, event: Event, job: Even
   return cursor.purges.some(purge => {
     const { filter, keyBy = origin.keyBy } = purge
     if (!isPurgeOf(purge, origin, event.offset)) return false
-    const own = keyBy === origin.keyBy ? job : keyedBy(keyBy, event, job)
+    // A parked event keeps the key under which it is shown.
+    const own =
+      keyBy === origin.keyBy || wasParkedAt(purge, origin, event.offset) ? job : keyedBy(keyBy, event, job)
     return isMatchOf(testOf(filter), event, own, runIdAt(cursor, origin, event.offset))
   })
 }

@@ -124,6 +124,7 @@ export class Subscription {
       lost,
       replaying: leftOf(replays, next.length),
       ...this.parked.counts(next.length),
+      parkedFrom: this.parked.notBeyond(next),
       ...stop,
     }
   }

@@ -6,7 +6,12 @@ import { counted } from '../../../shared/base/counted.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
-import { Boundary, type Relatives, Tally } from '../../../shared/protocol/peers/bulk-messages.ts'
+import {
+  Boundary,
+  type Relatives,
+  type ShownEvents,
+  Tally,
+} from '../../../shared/protocol/peers/bulk-messages.ts'
 import { previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
 import type { BulkAction } from '../../../shared/protocol/rest/bulk-schemas.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
@@ -66,19 +71,21 @@ export async function changeMany(queue: QueueJobs, request: BulkRequest, after?:
   if (after !== undefined) return goOn(queue, { wanted, isDryRun }, parsed(Cursor, after, NO_CURSOR), NOTHING)
   if (isDryRun && !hasFilter) return previewAll(queue, wanted)
 
-  const counted = request.asOf === undefined ? undefined : parsed(Boundary, request.asOf, NO_BOUNDARY)
+  const counted = request.asOf === undefined ? undefined : boundaryOf(queue, request.asOf)
   const takesUnread = takesUnreadIn(queue, wanted)
-  const view = isDryRun && takesUnread ? await viewOfQueue(queue) : undefined
+  const mayLeaveParked = action !== 'retry' && phases.includes('blocked') !== phases.includes('available')
+  const view = (isDryRun && takesUnread) || mayLeaveParked ? await viewOfQueue(queue) : undefined
+  const staysParked = view === undefined ? 0 : staysParkedOf(view, wanted)
   // Before the selection, so that no event becomes a job in between.
-  const unread =
-    isDryRun || !takesUnread
-      ? (view?.unread ?? 0)
+  const unread = !takesUnread
+    ? 0
+    : isDryRun
+      ? (view!.unread ?? 0) - staysParked
       : await queue.ask('skipUnread', {
           ...(wanted.filter && { filter: wanted.filter }),
-          ...(counted?.shown?.ends && { before: counted.shown.ends }),
+          ...(counted?.shown && { shown: counted.shown }),
+          ...(staysParked > 0 && { sparesParked: true }),
         })
-  const leavesParked = action !== 'retry' && phases.includes('blocked') && !phases.includes('available')
-  const staysParked = leavesParked ? ((await viewOfQueue(queue)).subscription?.parkedBlocked ?? 0) : 0
   const skipped = {
     ...NOTHING,
     ...(staysParked > 0 && { staysParked }),
@@ -86,7 +93,10 @@ export async function changeMany(queue: QueueJobs, request: BulkRequest, after?:
   }
   const { cursor: own, left, now } = await select(queue, { wanted, isDryRun })
   const cursor = { ...own, boundary: counted ?? own.boundary }
-  const first = { ...skipped, ...(isDryRun && { asOf: asOfText(own, now, view) }) }
+  const first = {
+    ...skipped,
+    ...(isDryRun && { asOf: asOfText(own, now, takesUnread ? eventsOf(queue, view!) : undefined) }),
+  }
   if (left > JOBS_IN_FIRST_REQUEST) return { ...first, left, next: textOf(cursor) }
   return left === 0 ? first : goOn(queue, { wanted, isDryRun }, cursor, first)
 }
@@ -98,11 +108,35 @@ function takesUnreadIn(queue: QueueJobs, { action, phases }: Wanted): boolean {
   return hasTopic && action !== 'retry' && phases.includes('available')
 }
 
-/** `view`: of a change that takes unread events. */
-function asOfText({ boundary }: Cursor, at: number, view: QueueView | undefined): string {
+/** Parked events are skipped together, and not by the states of their keys. So where some are blocked, all stay unless both states are meant. */
+function staysParkedOf({ subscription }: QueueView, { action, phases }: Wanted): number {
+  const { parked = 0, parkedBlocked = 0 } = subscription ?? {}
+  if (
+    action === 'retry' ||
+    parkedBlocked === 0 ||
+    phases.includes('blocked') === phases.includes('available')
+  )
+    return 0
+  return phases.includes('blocked') ? parkedBlocked : parked
+}
+
+function eventsOf(queue: QueueJobs, { partitions, unread }: QueueView): ShownEvents {
   const ends: number[] = []
-  for (const { partition, end } of view?.partitions ?? []) ends[partition] = end ?? 0
-  return textOf({ ...boundary, shown: { at, ...(view && { ends: Array.from(ends, end => end ?? 0) }) } })
+  for (const { partition, end } of partitions) ends[partition] = end ?? 0
+  const topicId = queue.access.node.image.topic(queue.topicName)?.id ?? ''
+  return { topicId, ends: Array.from(ends, end => end ?? 0), unread: unread ?? 0 }
+}
+
+/** The offsets of a topic that was made again since then name other events. */
+function boundaryOf(queue: QueueJobs, asOf: string): Boundary {
+  const boundary = parsed(Boundary, asOf, NO_BOUNDARY)
+  const { shown } = boundary
+  const isSame = shown?.events?.topicId === queue.access.node.image.topic(queue.topicName)?.id
+  return shown === undefined || isSame ? boundary : { ...boundary, shown: { at: shown.at } }
+}
+
+function asOfText({ boundary }: Cursor, at: number, events: ShownEvents | undefined): string {
+  return textOf({ ...boundary, shown: { at, ...(events && { events }) } })
 }
 
 async function select(
@@ -149,8 +183,15 @@ async function previewAll(queue: QueueJobs, wanted: Wanted): Promise<BulkPage> {
   // Before the counts, so that the change takes no job which they lack.
   const { cursor, now } = await select(queue, { wanted, isDryRun: true })
   const view = await viewOfQueue(queue)
-  const asOf = asOfText(cursor, now, takesUnreadIn(queue, wanted) ? view : undefined)
-  const preview = { ...NOTHING, ...previewOf(view, wanted.action, wanted.phases), asOf }
+  const asOf = asOfText(cursor, now, takesUnreadIn(queue, wanted) ? eventsOf(queue, view) : undefined)
+  const staysParked = staysParkedOf(view, wanted)
+  const taken = { ...view, unread: Math.max(0, (view.unread ?? 0) - staysParked) }
+  const preview = {
+    ...NOTHING,
+    ...previewOf(taken, wanted.action, wanted.phases),
+    ...(staysParked > 0 && { staysParked }),
+    asOf,
+  }
   if (wanted.action === 'retry') return preview
   const { left, relatives } = await queue.ask('changeMany', { wanted, isDryRun: true, ...cursor })
   return { ...preview, left, relatives }

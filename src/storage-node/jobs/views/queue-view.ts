@@ -152,14 +152,18 @@ async function partitionsOf(
   const logs = await within(asking, timeoutOf(clock, 2 * LEADER_MS_MAX), clock, [])
   return asked.map(({ partition, next }) => {
     const log = logs[partition] === UNKNOWN ? undefined : logs[partition]
-    const unread = (log?.unread ?? 0) + (cursor?.replaying[partition] ?? 0) + (cursor?.parked[partition] ?? 0)
+    const parked = cursor?.parked[partition] ?? 0
+    // Nothing reads the events of a key that is held. Until then each deleted offset may have been one of them.
+    const gone = Math.min(parked, Math.max(0, (log?.start ?? 0) - (cursor?.parkedFrom[partition] ?? 0)))
+    const unread = (log?.unread ?? 0) + (cursor?.replaying[partition] ?? 0) + parked - gone
     return {
       topic: topicName,
       partition,
       ...NO_RECORDS,
       unread,
       lag: unread,
-      deleted: (cursor?.lost[partition] ?? 0) + (hasEvents ? Math.max(0, (log?.start ?? 0) - next) : 0),
+      deleted:
+        (cursor?.lost[partition] ?? 0) + gone + (hasEvents ? Math.max(0, (log?.start ?? 0) - next) : 0),
       oldestAvailableMs: log?.ageMs ?? 0,
       start: hasEvents && cursor === undefined ? null : Math.max(next, log?.start ?? 0),
       end: log?.end ?? null,

@@ -82,6 +82,10 @@ export class Lane {
   /** True: its next job was sent after parked events, and waits for those. */
   isBehindParked = false
   stop: KeyStop | null = null
+  /** When a stop that blocks all its jobs for a while has last begun or ended. */
+  stopChangedAt = 0
+  /** True: so many of its jobs are in a backoff that its parked events stay where they are. */
+  isBackedOff = false
   /** Null: no job waits. */
   wait: KeyWait | null = null
   wakesAt = 0
@@ -139,6 +143,8 @@ export class KeyLanes implements Watcher {
   /** It grows with each change of a lane. */
   version = 0
   readonly #now: () => number
+  readonly #builtAt: number
+  readonly #retryingMax: number
   /** The end of the last hold whose row is gone. An earlier leader may have deleted any. */
   #holdEndedAt: number
   readonly #all = new Map<number, Lane>()
@@ -150,7 +156,14 @@ export class KeyLanes implements Watcher {
   /** A row leaves one list before it enters the next, and its lane must keep its turn meanwhile. */
   #emptied: Lane | null = null
 
-  constructor(table: StatusTable, rules: KeyRules, now: () => number) {
+  constructor(
+    table: StatusTable,
+    rules: KeyRules,
+    now: () => number,
+    retryingMax = Number.POSITIVE_INFINITY,
+  ) {
+    this.#builtAt = now()
+    this.#retryingMax = retryingMax
     this.table = table
     this.rules = rules
     this.#now = now
@@ -158,6 +171,11 @@ export class KeyLanes implements Watcher {
     this.open = new OpenLanes((a, b) => goesBefore(a, b, rules.isFair))
     this.#barrier = this.#firstBarrier()
     table.watch(this)
+  }
+
+  /** False: the jobs of this key may have been blocked, or freed, since then. */
+  isSettledSince(keyHash: number, at: number): boolean {
+    return Math.max(this.#builtAt, this.#all.get(keyHash)?.stopChangedAt ?? 0) <= at
   }
 
   get size(): number {
@@ -342,7 +360,8 @@ export class KeyLanes implements Watcher {
     if (isBehindBarrier || isBehindParked) sums.behindBarrier += by * waiting
     if (isHeld(limitedBy)) sums.held += by * (waiting - unblocked)
     sums.parkedStartable += by * lane.parkedStartable
-    if (waiting > unblocked || lane.stop === 'dead') sums.parkedBlocked += by * lane.parked
+    if (waiting > unblocked || lane.stop === 'dead' || lane.isBackedOff)
+      sums.parkedBlocked += by * lane.parked
   }
 
   /** Keeps a lane in the contest of its next job while that may begin. */
@@ -385,6 +404,7 @@ export class KeyLanes implements Watcher {
       isUntimed ? Number.POSITIVE_INFINITY : Math.max(lane.heldUntil, lane.allowedAtUs / 1_000),
       now,
     )
+    if (isLasting(stop) !== isLasting(lane.stop)) lane.stopChangedAt = now
     lane.stop = stop
     const isBehindBarrier = lane.waiting > 0 && isSentAfter(lane, this.#barrier)
     if (isBehindBarrier && !lane.isBehindBarrier) this.#behindBarrier.add([lane.sequence, lane.keyHash])
@@ -397,9 +417,12 @@ export class KeyLanes implements Watcher {
         : 0
     const { unblocked, limitedBy } = shownStateOf(rules, lane, stop)
     lane.unblocked = unblocked
-    lane.limitedBy = limitedBy
+    lane.isBackedOff = lane.parked > 0 && lane.keyHash !== NO_KEY && lane.retrying >= this.#retryingMax
+    lane.limitedBy = limitedBy ?? (lane.isBackedOff ? 'backoff' : null)
     lane.parkedStartable =
-      lane.parked && shownStateOf(rules, lane, stop, lane.waiting + lane.parked).unblocked - unblocked
+      lane.parked === 0 || lane.isBackedOff
+        ? 0
+        : shownStateOf(rules, lane, stop, lane.waiting + lane.parked).unblocked - unblocked
     this.#count(lane, 1)
 
     if (rules.isFair) this.#contend(lane, now)
@@ -413,6 +436,10 @@ export class KeyLanes implements Watcher {
     if (lane.unfinished + lane.holders + lane.parked === 0 && !isTimed && lane.own === null)
       this.#emptied = lane
   }
+}
+
+function isLasting(stop: KeyStop | null): boolean {
+  return stop !== null && stop !== 'running' && stop !== 'rate'
 }
 
 /** A job that was an event is behind those of its partition already. */

@@ -43,10 +43,10 @@ export class Keys {
   }
 
   get required(): KeyLanes {
-    const { rules, table, schedule } = this.#store
+    const { rules, table, schedule, steps } = this.#store
     this.#isUsed = true
     if (this.#lanes?.table === table && areSame(this.#lanes.rules, rules)) return this.#lanes
-    this.#lanes = new KeyLanes(table, rules, () => schedule.now)
+    this.#lanes = new KeyLanes(table, rules, () => schedule.now, steps.parking.retrying)
     for (const [keyHash, count] of this.#runningOn)
       for (let i = 0; i < count; i++) this.#lanes.runsOn(keyHash, 1)
     return this.#lanes

@@ -125,7 +125,7 @@ export class ParkedKeys {
   awaits(purge: Purge, changed: ReadonlyMap<number, readonly Span[]> = new Map()): boolean {
     const wanted = wantedKeyOf(purge.filter)?.hash
     const mayMatch = (span: Span): boolean =>
-      isPurgeOf(purge, span, span.next) &&
+      isPurgeOf({ ...purge, sparesParked: false }, span, span.next) &&
       (span.keyBy !== purge.keyBy || (wanted ?? span.keyHash) === span.keyHash)
     if (changed.values().some(spans => spans.some(mayMatch))) return true
     return this.all.entries().some(([keyHash, { spans }]) => !changed.has(keyHash) && spans.some(mayMatch))
@@ -151,7 +151,7 @@ export class ParkedKeys {
 export class SpanChanges {
   readonly #parked: ParkedKeys
   readonly #transaction: OpenTransaction
-  readonly #spans = new Map<number, readonly Span[]>()
+  readonly #spans = new Map<number, Span[]>()
   /** By their serials. Null: it is deleted. */
   readonly #rows = new Map<number, Span | null>()
   readonly #lost: { readonly partition: number; readonly count: number }[] = []
@@ -171,10 +171,12 @@ export class SpanChanges {
 
   /** Stores a new span of its key, or the next version of one. */
   put(span: Span): void {
-    const spans = this.of(span.keyHash)
-    const index = spans.findLastIndex(({ serial }) => serial === span.serial)
-    if (index < 0) withoutLimit(this.#transaction)(1)
-    this.#spans.set(span.keyHash, index < 0 ? [...spans, span].sort(inTheirOrder) : spans.with(index, span))
+    const spans = this.#spans.getOrInsertComputed(span.keyHash, () => this.of(span.keyHash).slice())
+    // A key may have thousands of spans, and nearly always its last one changes.
+    const index = spans.findLastIndex(one => inTheirOrder(one, span) <= 0)
+    const isKnown = spans[index]?.serial === span.serial
+    if (!isKnown) withoutLimit(this.#transaction)(1)
+    spans.splice(isKnown ? index : index + 1, Number(isKnown), span)
     this.#change(span, span)
   }
 

@@ -66,7 +66,7 @@ export class Parker {
     const span = spanWith(spans, arrival, {
       sendAfter: turn => this.#sendAfter(keyHash, turn),
       closedUpTo: this.#parked.closedUpTo,
-      isMerged: this.#keepsPartitionOrder,
+      isMerged: this.#keepsPartitionOrder && keyHash !== NO_KEY,
       turns: transaction.store.steps.parking.turns,
       reserve(count) {
         const { counters } = transaction

@@ -3,7 +3,11 @@ import { test } from 'node:test'
 import { PHASES_OF } from '../../../../../src/shared/protocol/rest/job-phases.ts'
 import { verdictOn } from '../../../../../src/storage-node/jobs/bulk/rules.ts'
 
-const SHOWN = { offset: 50, sequence: 10, shown: { at: 1_000, ends: [20] } }
+const SHOWN = {
+  offset: 50,
+  sequence: 10,
+  shown: { at: 1_000, events: { topicId: 't', ends: [20], unread: 5 } },
+}
 const failedAt = (at: number) => ({ failures: [{ at, reason: 'down' }] })
 const dead = (finishedAt: number) => ({ list: 'failed', finishedAt, ...failedAt(finishedAt) })
 
@@ -33,6 +37,23 @@ const CASES = [
     { serial: 11, origin: '@0-19' },
     'available',
     ['available'],
+    {},
+    'taken',
+  ],
+  [
+    'an event of a later replay',
+    { serial: 11, origin: '@0-19', runId: `0-19@${(1_001).toString(36)}` },
+    'available',
+    ['available'],
+    {},
+    'left',
+  ],
+  ['one that has become due since', { availableAt: 1_001 }, 'available', ['available'], {}, 'left'],
+  [
+    'one that was cancelled before it was due',
+    { ...dead(900), availableAt: 5_000 },
+    'dead',
+    ['dead'],
     {},
     'taken',
   ],
