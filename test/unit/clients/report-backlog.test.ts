@@ -31,3 +31,13 @@ test('a report that fails is told once, and rejects for those who await it', asy
   await backlog.sent
   assert.equal(errors.length, 1)
 })
+
+test('those who wait for the reports so far do not wait for later ones', async () => {
+  const backlog = new ReportBacklog(assert.ifError)
+  await backlog.add('progress', 1, async () => {})
+  void backlog.add('progress', 1, async () => {})
+  const { sent } = backlog
+  void backlog.add('progress', 1, () => new Promise(() => {}))
+  await sent
+  assert.notEqual(backlog.sent, undefined)
+})

@@ -43,10 +43,8 @@ export class JobCalls {
     checked = (result: ChangeResult): ChangeResult => result,
   ): Promise<ChangeResult> {
     let heard: ChangeResult | undefined
-    // A patient change is one of a job that runs, and so their number has a bound.
+    // A patient change is one of a job that runs. Those that a handler may make without end replace each other, or yield.
     if (patience === undefined) this.sender.requireRoom()
-    const progressOf =
-      patience === 'yields' && change.update?.progress !== undefined ? change.update.id : undefined
     const result = await this.sender.send(
       changeLine(change),
       signal,
@@ -54,9 +52,9 @@ export class JobCalls {
         heard = one as ChangeResult
       },
       patience,
-      progressOf,
+      patience && subjectOf(change),
     )
-    if (heard === undefined && result === 'stored') return { id: progressOf! }
+    if (heard === undefined && result === 'stored') return { id: change.update!.id }
     if (heard === undefined) throw result
     if (heard.pending !== undefined) await this.applied(heard, signal, patience !== undefined)
     return checked(heard)
@@ -143,6 +141,12 @@ export class JobCalls {
     })
     return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
   }
+}
+
+/** Names what a change sets, if a newer one makes it needless. */
+function subjectOf({ update }: Change): string | undefined {
+  if (update === undefined || update.fields !== undefined) return undefined
+  return `${update.value !== undefined} ${update.progress !== undefined} ${update.lock} ${update.id}`
 }
 
 export function succeeded(result: ChangeResult): ChangeResult {

@@ -12,45 +12,43 @@ type Waiting = { readonly sends: Send[]; readonly stored: PromiseWithResolvers<v
 export class ReportBacklog {
   readonly #onError: (error: unknown) => void
   readonly #waiting = new Map<string, Waiting>()
-  #underWay = 0
-  #idle: PromiseWithResolvers<void> | undefined
+  readonly #underWay = new Set<Promise<void>>()
 
   constructor(onError: (error: unknown) => void) {
     this.#onError = onError
   }
 
-  /** Resolves when all so far are stored or refused. Undefined: they are. */
-  get sent(): Promise<void> | undefined {
-    return this.#idle?.promise
+  /** Resolves when all so far are stored or refused. Later ones may come for ever. Undefined: they are. */
+  get sent(): Promise<unknown> | undefined {
+    if (this.#underWay.size === 0) return undefined
+    const first = Promise.all(this.#underWay)
+    return this.#waiting.size === 0 ? first : first.then(() => Promise.all(this.#underWay))
   }
 
   /** `kept`: how many of this kind may wait. Resolves when this report is stored, or one that has replaced it. */
   add(kind: string, kept: number, send: Send): Promise<void> {
-    if (this.#underWay < UNDER_WAY_MAX && this.#waiting.size === 0) return this.#send([send])
+    if (this.#underWay.size < UNDER_WAY_MAX && this.#waiting.size === 0) return this.#send([send])
     const waiting = this.#waiting.getOrInsertComputed(kind, newWaiting)
     if (waiting.sends.push(send) > kept) waiting.replaced += waiting.sends.splice(0, 1).length
     return waiting.stored.promise
   }
 
   #send(sends: readonly Send[], replaced = 0): Promise<void> {
-    this.#idle ??= Promise.withResolvers()
     const all = sends.map((send, i) => {
-      this.#underWay += 1
       const sending = send(i === 0 ? replaced : 0)
-      void sending.catch(this.#onError).then(() => this.#ended())
+      const ended: Promise<void> = sending.catch(this.#onError).then(() => this.#ended(ended))
+      this.#underWay.add(ended)
       return sending
     })
     return unheeded(Promise.all(all).then(() => {}))
   }
 
-  #ended(): void {
-    if (--this.#underWay > 0) return
+  #ended(report: Promise<void>): void {
+    this.#underWay.delete(report)
+    if (this.#underWay.size > 0) return
     for (const { sends, stored, replaced } of this.#waiting.values())
       stored.resolve(this.#send(sends, replaced))
     this.#waiting.clear()
-    if (this.#underWay > 0) return
-    this.#idle!.resolve()
-    this.#idle = undefined
   }
 }
 

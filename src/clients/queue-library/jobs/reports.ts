@@ -39,7 +39,7 @@ export class Reports implements Reporting {
   }
 
   /** {@link ReportBacklog.sent} */
-  get sent(): Promise<void> | undefined {
+  get sent(): Promise<unknown> | undefined {
     return this.#backlog.sent
   }
 
