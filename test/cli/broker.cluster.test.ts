@@ -26,9 +26,12 @@ test('a drain shows what is left, one line for each reason, in the list of broke
   assert.match(out, /^t2-0, t3-0, t4-0 and 1 more {2}it has no other replica; decommission moves it$/m)
   assert.match(
     (await run('broker', 'list')).out,
-    /^ +1 .* DRAINING .* \d{4}-\d\d-\d\d [\d:]{8}Z {2}being drained: 4 leaderships left of 6$/m,
+    /^ +1 .* DRAINING .* \d{4}-\d\d-\d\d [\d:]{8}Z {2}being drained: stuck, 4 leaderships left of 6$/m,
   )
-  assert.match((await run('broker', 'describe', '1')).out, /^status +DRAINING \(being drained: 4 leader/m)
+  assert.match(
+    (await run('broker', 'describe', '1')).out,
+    /^status +DRAINING \(being drained: stuck, 4 leader/m,
+  )
   assert.match((await run('cluster')).out, /^brokers +2, 1 ONLINE, 1 DRAINING$/m)
 })
 
@@ -37,7 +40,7 @@ test('who waits for a drain is told what it waits for, and fails when somebody t
   const waiting = run('broker', 'drain', '1', '--wait')
   await until('it is asked for', async () => (await cluster.read('/brokers/1')).body.drain !== null)
   const undrained = await run('broker', 'undrain', '1')
-  assert.match(undrained.out, /^broker 1 is no longer drained/)
+  assert.match(undrained.out, /^broker 1 is no longer being drained/)
   const { code, err, out } = await waiting
   assert.deepEqual([code, out], [1, 'broker 1 is ONLINE, and is not drained\n'])
   // Two leaderships may have gone back to the broker before this drain began.

@@ -48,8 +48,8 @@ test('lines are written with their keys, and shown with time, place and headers'
   const { out } = await run('', 'consume', 'orders')
   const lines = out.trim().split('\n')
   assert.equal(lines.length, 3)
-  for (const line of lines) assert.match(line, /^[\d: -]+Z {2}\d\/\d {2}o-\d {2}\d+ {2}by=shop$/)
-  const places = lines.filter(line => line.includes('o-1')).map(line => line.split('  ')[1]!.split('/')[0])
+  for (const line of lines) assert.match(line, /^[\d: -]+Z {2}\d:\d {2}o-\d {2}\d+ {2}by=shop$/)
+  const places = lines.filter(line => line.includes('o-1')).map(line => line.split('  ')[1]!.split(':')[0])
   assert.equal(new Set(places).size, 1, 'a key has one partition')
 })
 
@@ -143,7 +143,7 @@ test('a batch that nobody can read is shown as that, and hides nothing behind it
   client.close()
   const following = run('', 'consume', 'odd', '--follow', '--from', 'earliest', '-n', '2')
   await run('', 'produce', 'odd', '--value', 'sound')
-  assert.match((await following).out, /0\/0 .*nobody can read this batch.*\n.* 0\/2 .*sound\n/)
+  assert.match((await following).out, /0:0 .*nobody can read this batch.*\n.* 0:2 .*sound\n/)
 
   const piped = await run('', 'consume', 'odd', '--values', '--contains', 'sound')
   assert.equal(piped.out, 'sound\n')

@@ -77,7 +77,7 @@ test('what could be a time or an offset is understood or refused', async () => {
     (await rest('POST', '/consumer-groups/reset/offsets', { to, dryRun: true })).body
   assert.deepEqual(
     (await Promise.all([START + 2, 1_700_000_000_000, 1, 999, '1969-01-01'].map(reset))).map(
-      ({ offsets }) => offsets[0].after,
+      ({ offsets }) => offsets.find(({ partition }: any) => partition === 10).after,
     ),
     [2, 0, 1, 3, 0],
   )
@@ -203,7 +203,7 @@ test('no timestamp crashes a command, or hides a lag', async () => {
   }
   await commit('odd', 'odd', 0)
   assert.equal(
-    (await run('consume', 'odd')).out.match(/^\(timestamp -?\d+\) {2}0\/\d {2}- {2}v$/gm)?.length,
+    (await run('consume', 'odd')).out.match(/^\(timestamp -?\d+\) {2}0:\d {2}- {2}v$/gm)?.length,
     3,
   )
   assert.match((await run('explain', 'group', 'odd')).out, /behind by 3 records/)

@@ -120,14 +120,13 @@ describe('an administrator gives teams their queues', unlessInstalled(CHROMIUM),
     await admin.rows('Users')
     assert.equal(await admin.page.getByRole('button', { name: /^(Delete|Roles of) admin$/ }).count(), 0)
     await admin.press('New secret for admin')
-    await admin.press('Make a secret')
     await admin.sees(/shown only now/)
     const renewed = { ...cluster.admin, password: await admin.copied('Copy secret') }
-    await until('both are good', async () => (await isGood(renewed)) && isGood(cluster.admin))
+    assert.deepEqual([await isGood(renewed), await isGood(cluster.admin)], [false, true])
     await admin.fill({ 'Type ': 'admin' })
-    await admin.press('End the old secret')
+    await admin.press('Use this secret')
     await until('only the new one is good', async () => !(await isGood(cluster.admin)) && isGood(renewed))
-    await admin.records('Users', rows => !rows.some(row => row['Logs in by']!.includes('two secrets')))
+    await admin.rows('Users')
   })
 
   test('when its node is gone, a user of one queue is led to the others, wherever the page is scrolled', async () => {

@@ -26,6 +26,7 @@ type Line = {
   readonly state?: string
   readonly next?: string
   readonly unstable?: number
+  readonly deleted?: number
   readonly error?: { readonly code: string }
 }
 
@@ -312,4 +313,49 @@ test('an error repeats only the start of a long place to go on from', async () =
   await write('mistyped', 1, numbers(1))
   const answer = await served(`${urlOf('mistyped')}?from=${'x'.repeat(5_000)}`)
   assert.match(JSON.parse(await answer.text()).error.message, /^from is "x{200}"; expected /)
+})
+
+async function writeLines(topic: string, records: readonly object[]): Promise<void> {
+  const body = records.map(record => JSON.stringify(record)).join('\n')
+  const response = await fetch(urlOf(topic), {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+    body,
+  })
+  assert.doesNotMatch(await response.text(), /error/)
+}
+
+test('newest first shows an import of old records where it has arrived, and hides nothing behind it', async () => {
+  await createTopic(cluster, 'import', { numPartitions: 2 })
+  const began = Date.now() - 60_000
+  await writeLines(
+    'import',
+    Array.from({ length: 100 }, (_, i) => ({ partition: i % 2, value: `${i}`, timestamp: began + i })),
+  )
+  await writeLines('import', Array(20).fill({ partition: 0, value: 'old', timestamp: began - 3_600_000 }))
+  const lines = await search('import', { newestFirst: 'true', limit: 24 })
+  assert.deepEqual(
+    lines.flatMap(({ value }) => value ?? []),
+    ['99', ...Array(20).fill('old'), '98', '97', '96'],
+  )
+})
+
+test('a live search that goes on says how many offsets were deleted meanwhile', async () => {
+  await createTopic(cluster, 'gap', { numPartitions: 1 })
+  await writeLines(
+    'gap',
+    Array.from({ length: 4 }, (_, i) => ({ value: `${i}` })),
+  )
+  const deleted = await runDmq(cluster.url, '', [
+    'topic',
+    'delete-records',
+    'gap',
+    '--partition',
+    '0',
+    '--before',
+    '3',
+  ])
+  assert.equal(deleted.code, 0, deleted.err)
+  const lines = await search('gap', { live: 'true', from: '0:1', limit: 1 })
+  assert.deepEqual([lines.flatMap(({ value }) => value ?? []), lines.at(-1)!.deleted], [['3'], 2])
 })

@@ -1,6 +1,6 @@
 import { shellWord } from './shell-word.ts'
 
-/** A value of true stands for a flag alone, and a list repeats its flag. A flag whose value is undefined, false or empty is left out. */
+/** A value of true stands for a flag alone, and a list repeats its flag. A flag whose value is undefined or false is left out. */
 export type Flags = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>
 
 /**
@@ -22,8 +22,13 @@ export function commandLine(
     .join(' ')
 }
 
+/** For the fields of a form, where an empty one means that nothing is given. */
+export function filledIn(flags: Flags): Flags {
+  return Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== ''))
+}
+
 function optionOf(flag: string, value: string | number | boolean): string[] {
-  if (value === false || value === '') return []
+  if (value === false) return []
   if (value === true) return [flag]
   const separator = flag.startsWith('--') && String(value).startsWith('-') ? '=' : ' '
   return [`${flag}${separator}${shellWord(String(value))}`]

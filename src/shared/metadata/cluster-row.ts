@@ -33,7 +33,7 @@ export type ClusterRow = {
 /** Request to even out the load. Without a plan it holds until the load is even. */
 export type Rebalance = { readonly since: number; readonly plan?: StoredPlan }
 
-/** The moves that were shown to an operator. `isWhole` false: further ones are planned when these are done. */
+/** The moves that were shown to an operator, and have not begun. `isWhole` false: further ones are planned when these are done. */
 export type StoredPlan = {
   readonly moves: readonly (readonly [topicId: string, partition: number, from: Brokers, to: Brokers])[]
   readonly isWhole: boolean

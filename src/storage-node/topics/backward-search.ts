@@ -1,12 +1,13 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import { nextTurn } from '../../shared/io/in-steps.ts'
+import { MAX_TIMESTAMP } from '../../shared/protocol/kafka/apis/list-offsets.ts'
 import type { ReadingLine, ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
-import { NewestFirst } from './newest-first.ts'
+import { NewestFirst, type NewestFirstParts } from './newest-first.ts'
 import { sizeOf } from './partition-cursor.ts'
 import { recordLine } from './record-lines.ts'
 import type { Budget, Search } from './record-search.ts'
 import type { Range } from './records-from.ts'
-import { rangesFrom } from './records-from.ts'
+import { rangesFrom, recordsAt } from './records-from.ts'
 import { TopicReader } from './topic-reader.ts'
 
 const SIGN_MS = 500
@@ -19,7 +20,8 @@ export async function* backwardLines(search: Search, budget: Budget): AsyncGener
   const began = clock.monotonic()
   try {
     const readerOf = (ranges: readonly Range[]) => new TopicReader(client, topic, ranges, search.decode)
-    const reader = new NewestFirst(await rangesBefore(search), budget.records, { readerOf, isWanted })
+    const [ranges, latest] = await Promise.all([rangesBefore(search), latestOf(search)])
+    const reader = new NewestFirst(ranges, budget.records, { readerOf, isWanted, latest })
     let found = 0
     let saidAt = began
     for (;;) {
@@ -59,6 +61,17 @@ async function rangesBefore({ client, topic, partitions, from }: Search): Promis
     from.kind === 'latest' ? null : rangesFrom(client, topic, partitions, from),
   ])
   return whole.map((range, i) => ({ ...range, end: places?.[i]?.start ?? range.end }))
+}
+
+/** A timestamp in the future says nothing of the arrival of later records. */
+async function latestOf({
+  client,
+  topic,
+  partitions,
+}: Search): Promise<NonNullable<NewestFirstParts['latest']>> {
+  const all = await recordsAt(client, topic, partitions, MAX_TIMESTAMP)
+  const now = client.broker.expiryClock.epoch()
+  return new Map(all.entries().filter(([, { timestamp }]) => timestamp <= now))
 }
 
 function stateOf(state: ReadingLine['state'], { passed: read, next, backTo }: NewestFirst): ReadingLine {

@@ -32,6 +32,8 @@ type Lane = {
 export type NewestFirstParts = {
   readonly readerOf: (ranges: readonly Range[]) => TopicReader
   readonly isWanted: (record: TopicRecord) => boolean
+  /** By partition, the record with its latest timestamp. Those behind it have arrived later, whatever theirs say. */
+  readonly latest?: ReadonlyMap<number, { readonly offset: number; readonly timestamp: number }>
 }
 
 /** Reads a topic backwards: the newest of the wanted records of all partitions first, and each partition against its order. */
@@ -120,7 +122,11 @@ export class NewestFirst {
         const step = steps.get(record.partition)!
         step.recent = [...step.recent.slice(-LOOK_BEHIND), record.timestamp]
         if (record.offset < step.edge) continue
-        const time = Math.max(...step.recent)
+        const latest = this.#parts.latest?.get(record.partition)
+        const time = Math.max(
+          ...step.recent,
+          latest !== undefined && record.offset > latest.offset ? latest.timestamp : -1,
+        )
         this.read += 1
         this.bytes += contentBytes(record)
         step.count += 1

@@ -104,12 +104,13 @@ export class RecordSearch {
 
   /** `rest`: records that were read, but not looked at. */
   #state(state: ReadingLine['state'], rest: readonly TopicRecord[] = []): ReadingLine {
-    const { next, topicId } = this.#reader ?? {}
+    const { next, topicId, deleted } = this.#reader ?? {}
     if (next === undefined) return { state, read: this.#read }
     for (const { partition, offset } of rest.toReversed()) next.set(partition, offset)
     return {
       state,
       read: this.#read,
+      ...(deleted && { deleted }),
       ...(state === 'reading' &&
         topicId !== undefined && { topicId, partitions: this.#partitionsOf(topicId) }),
       next: Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(','),

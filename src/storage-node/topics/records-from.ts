@@ -124,7 +124,7 @@ export async function recordsAt(
         timeoutMs: 0,
         topics: [{ name: topic, partitions: wanted }],
       }
-      const answer = leader === null ? null : await client.ask(leader, listOffsets, 6, request)
+      const answer = leader === null ? null : await client.ask(leader, listOffsets, 7, request)
       return answer?.topics[0]?.partitions ?? []
     }),
   )

@@ -29,6 +29,8 @@ const CHUNK_BYTES = 256 * 1024
  * caller can stop it, or send a sign of life to its client.
  */
 export class TopicReader {
+  /** Offsets that were deleted before it came to them. */
+  deleted = 0
   readonly #client: LeaderClient
   readonly #topic: string
   readonly topicId: string | undefined
@@ -228,7 +230,10 @@ export class TopicReader {
         throw new DmqError('TOPIC_AUTHORIZATION_FAILED', `the permission to read ${this.#topic} was revoked`)
       cursor.isUnreadable = errorCode === KAFKA_ERRORS.KAFKA_STORAGE_ERROR
       // Older records were deleted meanwhile.
-      if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE) cursor.next = Math.max(cursor.next, logStartOffset)
+      if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE && cursor.next < logStartOffset) {
+        this.deleted += logStartOffset - cursor.next
+        cursor.next = logStartOffset
+      }
       if (errorCode !== KAFKA_ERRORS.NONE) continue
       cursor.receive(Buffer.concat(records), abortedTransactions ?? [], this.#bytesLeft(held))
       held += cursor.bytes

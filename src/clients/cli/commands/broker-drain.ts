@@ -58,8 +58,8 @@ export function brokerDrain(group: Command): void {
             const progress = wait ? await untilDone(look, first) : await withRemaining(look, first)
 
             session.print(progress, () => progressText(progress))
-            // The drain was ended meanwhile, so it will never be complete.
-            if (wait && !progress.done) process.exitCode = 1
+            // The drain was ended meanwhile, or partitions cannot do without the broker. A script must not stop it then.
+            if (wait && (!progress.done || (progress.neededBy?.count ?? 0) > 0)) process.exitCode = 1
           })
         },
       )
@@ -72,13 +72,13 @@ export function brokerDrain(group: Command): void {
     .action(async (id: number, _options: object, command: Command) => {
       await inSession(command, async ({ client, print }) => {
         const params = { brokerId: id }
-        const { mode } = await client.call(routes.describeDrain, { params })
+        const { mode, done } = await client.call(routes.describeDrain, { params })
         const progress = await client.call(routes.undrain, { params })
         const was = mode === 'DECOMMISSION' ? 'decommissioned' : 'drained'
         print(progress, () =>
           mode === null
             ? `broker ${id} was not being drained or decommissioned: nothing was changed`
-            : `broker ${id} is no longer ${was}`,
+            : `broker ${id} is no longer ${done ? '' : 'being '}${was}`,
         )
       })
     })

@@ -25,7 +25,8 @@ const REASON_LENGTH = 120
 type SetFlags = Omit<SetKeyBody, 'isPaused' | 'resets'> & {
   readonly pause?: true
   readonly resume?: true
-  readonly reset?: true
+  readonly reset?: boolean
+  unset?: string[]
 }
 
 export function keyCommands(group: Command): void {
@@ -91,17 +92,17 @@ export function keyCommands(group: Command): void {
     )
     .option('--rate <jobs/time>', "in the place of the queue's --rate-per-key; '': no limit")
     .option('--max-jobs <n>', "in the place of the queue's --max-jobs-per-key; 0: no limit", wholeNumber)
+    .option('--reset', 'drop its earlier weight and limits')
     .addOption(
-      new Option('--reset [settings...]', 'drop its earlier weight and limits, or only these').choices(
-        Object.values(KEY_SETTING_FLAGS),
-      ),
+      new Option('--unset <settings...>', 'drop only these')
+        .choices(Object.values(KEY_SETTING_FLAGS))
+        .conflicts('reset'),
     )
     .action(
       onQueue<SetFlags>(async ({ client, print }, groupId, flags, command) => {
-        const { key, weight, maxRunning, rate, maxJobs, reset } = flags
-        const resets = Array.isArray(reset)
-          ? KEY_SETTINGS.filter(name => reset.includes(KEY_SETTING_FLAGS[name]))
-          : reset
+        const { key, weight, maxRunning, rate, maxJobs, reset, unset } = flags
+        const resets =
+          unset === undefined ? reset : KEY_SETTINGS.filter(name => unset.includes(KEY_SETTING_FLAGS[name]))
         const changes = {
           isPaused: flags.resume ? false : flags.pause,
           weight,

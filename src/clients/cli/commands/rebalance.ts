@@ -3,6 +3,7 @@ import type { Static } from 'typebox'
 import { counted } from '../../../shared/base/counted.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
 import type { RebalanceAnswer, RebalanceState } from '../../../shared/protocol/rest/move-schemas.ts'
+import { rebalanceWaitText } from '../../../shared/protocol/rest/rebalance-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
@@ -52,13 +53,14 @@ async function tellState({ client, print }: Session, stop: boolean): Promise<voi
   print(state, () => stateText(state))
 }
 
-function stateText({ state, since, moving, waiting = 0, outlivesController }: State): string {
+function stateText({ state, since, moving, waiting = 0, waitsFor = [], outlivesController }: State): string {
   const moves = `${counted(moving, 'partition')} being moved`
   if (state === 'NONE') return 'no rebalance is under way'
   if (state === 'INTERRUPTED')
     return `no rebalance is under way; ${moves} by the last one. dmq rebalance goes on with it`
   const ends = outlivesController ? '' : '; it ends with this controller (dmq features upgrade changes that)'
-  return `under way since ${timeText(since!)}, ${moves}${waiting > 0 ? `, ${waiting} to follow` : ''}${ends}`
+  const head = `under way since ${timeText(since!)}, ${moves}${waiting > 0 ? `, ${waiting} to follow` : ''}${ends}`
+  return [head, ...waitsFor.map(rebalanceWaitText)].join('\n')
 }
 
 function planText({ started, complete, copies, moves }: Plan): string {

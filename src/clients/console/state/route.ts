@@ -46,7 +46,12 @@ export function href(path: readonly (string | number)[], query: Query = {}): str
 
 /** Returns the address of this page with other values. */
 export function hrefWith(changes: Query): string {
-  return href(route.value.path, { ...route.value.query, ...changes })
+  const { path, query } = route.value
+  const address = href(path, { ...query, ...changes })
+  // The empty key is a key.
+  return query.key === '' && !('key' in changes)
+    ? `${address}${address.includes('?') ? '&' : '?'}key=`
+    : address
 }
 
 export function go(address: string): void {

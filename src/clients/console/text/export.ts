@@ -7,9 +7,17 @@ import { dateText } from './times.ts'
  * `partitions`: of their topic.
  */
 export function jsonLines(records: readonly RecordLine[], partitions: number): string {
+  // A key changes its partition when its topic gets more, so partitions are merged by time. Within one, no record is older than those before it.
+  const times = new Map<number, number>()
   return records
     .toSorted((a, b) => a.partition - b.partition || a.offset - b.offset)
-    .map(record => `${JSON.stringify({ ...record, partitions })}\n`)
+    .map(record => {
+      const time = Math.max(times.get(record.partition) ?? 0, record.timestamp)
+      times.set(record.partition, time)
+      return { record, time }
+    })
+    .sort((a, b) => a.time - b.time)
+    .map(({ record }) => `${JSON.stringify({ ...record, partitions })}\n`)
     .join('')
 }
 

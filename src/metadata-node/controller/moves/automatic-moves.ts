@@ -138,6 +138,15 @@ export class AutomaticMoves {
     return plan === undefined ? [] : movesLeftOf(image, plan, this.#awayIds())
   }
 
+  /** The brokers that are to get replicas by its plan, and take none now. */
+  get rebalanceWaitsFor(): { readonly brokerId: number; readonly reason: string }[] {
+    const { metadata, resourcesOf } = this.#parts
+    const wanted = new Set(this.rebalanceLeft.flatMap(addedBy))
+    return brokerLoads(metadata.image, resourcesOf).flatMap(({ brokerId, unavailable }) =>
+      unavailable !== null && wanted.has(brokerId) ? [{ brokerId, reason: unavailable }] : [],
+    )
+  }
+
   async #tick(): Promise<void> {
     try {
       await this.#giveUpForReturned()
@@ -301,11 +310,10 @@ export class AutomaticMoves {
 
   /** A move waits while a broker that is to get a replica takes none, as during its restart. */
   async #nextOf({ isWhole }: StoredPlan, free: number): Promise<Planned | null> {
-    const { metadata, resourcesOf } = this.#parts
     const left = this.#changesFor(this.rebalanceLeft, this.#absent())
     if (left.length === 0 && this.rebalanceMoves === 0)
       await this.#wantRebalance(!isWhole, ownWrite('rebalance'), isWhole ? undefined : null)
-    const closed = brokerLoads(metadata.image, resourcesOf).filter(({ unavailable }) => unavailable !== null)
+    const closed = this.rebalanceWaitsFor
     const mayBegin = (move: ReplicaMove): boolean => !closed.some(one => addedBy(move).includes(one.brokerId))
     const changes = this.#changesFor(this.rebalanceLeft.filter(mayBegin), this.#absent()).slice(0, free)
     return changes.length === 0 ? null : { cause: 'REBALANCE', changes }

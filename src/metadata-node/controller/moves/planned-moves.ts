@@ -1,4 +1,4 @@
-// A rebalance carries out the plan that was shown. Which of its moves are still to begin follows from the partitions, so any controller can go on.
+// A rebalance carries out the plan that was shown. The metadata has the moves that are still to begin, so any controller can go on.
 
 import type { StoredPlan } from '../../../shared/metadata/cluster-row.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

@@ -28,7 +28,8 @@ export const handleDescribeRebalance = metadataEndpoint(routes.describeRebalance
   const moving = automaticMoves.rebalanceMoves
   const state = since !== null ? 'RUNNING' : moving > 0 ? 'INTERRUPTED' : 'NONE'
   const waiting = automaticMoves.rebalanceLeft.length
-  return { state, since, moving, waiting, outlivesController: automaticMoves.rebalanceIsKept }
+  const plan = waiting > 0 && { waiting, waitsFor: automaticMoves.rebalanceWaitsFor }
+  return { state, since, moving, ...plan, outlivesController: automaticMoves.rebalanceIsKept }
 })
 
 export const handleStopRebalance = metadataEndpoint(routes.stopRebalance, async (context, call) => {

@@ -32,6 +32,7 @@ import { replicasFault } from './create-topic.ts'
 import { MoveSlots, movesWaitTheirTurn } from './move-slots.ts'
 import { changesSayWhatTheyMean, type NamedPartition, rowOf } from './named-partition.ts'
 import { revised, rulesFor } from './partitions-of-broker.ts'
+import { withoutMovesOf } from './rebalance.ts'
 import { replicationFactors } from './replication-factors.ts'
 
 /**
@@ -85,7 +86,10 @@ export function decide(image: Image, command: AlterReplicasCommand, moment: Mome
     return null
   })
 
-  const plan = { changes: [...planned, ...replicationFactors(image, planned, moment)], results }
+  const plan = {
+    changes: [...planned, ...replicationFactors(image, planned, moment), ...withoutMovesOf(image, planned)],
+    results,
+  }
   return unchanged.length === 0 ? plan : { ...plan, unchanged }
 }
 

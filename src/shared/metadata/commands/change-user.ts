@@ -48,7 +48,7 @@ export function decide(image: Image, command: ChangeUserCommand, moment: Moment)
   if (command.rotation === 'begin' && before?.previous !== undefined)
     return reject(
       'INVALID_REQUEST',
-      `${name} has two secrets already. End the older one first: dmq user retire-secret`,
+      `${name} has two secrets already. End the older one first: dmq user retire-secret. If nobody has the newer one, set a secret without --keep-old instead`,
     )
 
   const user = action === 'delete' ? null : changed(before, command, moment)

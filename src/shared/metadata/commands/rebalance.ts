@@ -1,3 +1,4 @@
+import type { Change } from '../change.ts'
 import type { StoredPlan } from '../cluster-row.ts'
 import type { Decision, Moment } from '../decision.ts'
 import { REBALANCES_KEEP_THEIR_PLAN, supports } from '../features.ts'
@@ -19,4 +20,22 @@ export function decide(image: Image, command: RebalanceCommand, { time }: Moment
   if (wanted === (cluster.rebalance !== null) && plan === undefined) return { changes: [] }
   const rebalance = wanted ? { since: cluster.rebalance?.since ?? time, ...(plan && { plan }) } : null
   return { changes: [{ kind: 'clusterSet', cluster: { ...cluster, rebalance } }] }
+}
+
+/** A stored plan moves a partition once, and none that something else has moved. Or it would undo what an operator has done meanwhile. */
+export function withoutMovesOf(image: Image, changes: readonly Change[]): Change[] {
+  const { cluster } = image
+  const { rebalance } = cluster
+  if (rebalance?.plan === undefined) return []
+  const rows = new Set(changes.flatMap(change => (change.kind === 'partitionChanged' ? [change.row] : [])))
+  const moves = rebalance.plan.moves.filter(
+    ([topicId, partition]) => !rows.has(image.topicById(topicId)?.rows[partition] ?? -1),
+  )
+  if (moves.length === rebalance.plan.moves.length) return []
+  return [
+    {
+      kind: 'clusterSet',
+      cluster: { ...cluster, rebalance: { ...rebalance, plan: { ...rebalance.plan, moves } } },
+    },
+  ]
 }

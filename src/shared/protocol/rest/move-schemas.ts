@@ -184,7 +184,14 @@ export const RebalanceState = Type.Object({
   }),
   since: Nullable(Time),
   moving: Type.Integer({ description: 'partitions that it moves now' }),
-  waiting: Type.Optional(Type.Integer({ description: 'moves of its plan that have not begun' })),
+  waiting: Type.Optional(
+    Type.Integer({ description: 'moves of its plan that have not begun; left out: none' }),
+  ),
+  waitsFor: Type.Optional(
+    Type.Array(Type.Object({ brokerId: Type.Integer(), reason: Type.String() }), {
+      description: 'brokers that are to get replicas, and take none now',
+    }),
+  ),
   outlivesController: Type.Boolean({ description: 'true from level 2 of metadata.version on' }),
 })
 

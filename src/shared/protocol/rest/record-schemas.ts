@@ -174,6 +174,9 @@ const ReadingLine = Type.Object({
   leftOut: Type.Optional(
     Type.Integer({ description: 'the number of records that `perSecond` has left out so far' }),
   ),
+  deleted: Type.Optional(
+    Type.Integer({ description: 'the number of offsets that were deleted before reading came to them' }),
+  ),
   unstable: Type.Optional(
     Type.Integer({
       description: 'in the last line: the number of offsets that cannot be read until a transaction ends',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import { commandLine } from '../../../../src/shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../src/shared/base/command-line.ts'
 import { printable } from '../../../../src/shared/base/printable.ts'
 import { needsPosix } from '../../../harness/platform.ts'
 
@@ -30,7 +30,15 @@ test('a name or a value that begins with a dash is not taken for an option', () 
   )
 })
 
+test('an empty value is a value, unless it is that of a field which was left empty', () => {
+  assert.equal(commandLine('job remove', ['q'], { '--key': '' }), "dmq job remove q --key ''")
+  assert.equal(
+    commandLine('job remove', ['q'], filledIn({ '--name': '', '--yes': true })),
+    'dmq job remove q --yes',
+  )
+})
+
 test('flags without a value are left out, and a list repeats its flag', () => {
-  const flags = { '-c': ['a=1', '', 'b=2'], '--no': false, '--none': undefined }
+  const flags = { '-c': ['a=1', 'b=2'], '--no': false, '--none': undefined }
   assert.equal(commandLine('topic alter', ['t'], flags), 'dmq topic alter t -c a=1 -c b=2')
 })

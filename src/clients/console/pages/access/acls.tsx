@@ -16,6 +16,7 @@ import {
 import { aclCommand } from '../../../../shared/security/acl-commands.ts'
 import { allowing } from '../../../../shared/security/application-acls.ts'
 import { write } from '../../api/client.ts'
+import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Empty, Problem, sentence } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -73,6 +74,10 @@ export function Acls({ mayChange }: { readonly mayChange: boolean }): VNode {
 }
 
 function RemoveAcl({ acl }: { readonly acl: Acl }): VNode {
+  const { principal } = useSession()
+  const mayBeOwn =
+    acl.principal === principal || !acl.principal.startsWith('User:') || acl.principal === 'User:*'
+  const mayLockOut = mayBeOwn && acl.resourceType === 'CLUSTER' && acl.permission === 'ALLOW'
   return (
     <Opener label="Remove" name={aclText(acl)}>
       {close => (
@@ -80,9 +85,16 @@ function RemoveAcl({ acl }: { readonly acl: Acl }): VNode {
           <ActionForm
             verb="Remove"
             command={aclCommand('remove', acl)}
+            {...(mayLockOut && { confirm: acl.principal })}
             run={() => write(routes.removeAcls, { body: { filters: [acl] } }).then(close)}
           >
             <p>{printable(aclText(acl))}.</p>
+            {mayLockOut && (
+              <p class="notice">
+                If you administer the cluster through this ACL, only a user with the role admin can give it
+                back to you.
+              </p>
+            )}
           </ActionForm>
         </Dialog>
       )}

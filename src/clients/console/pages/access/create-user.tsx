@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import { topicsOfQueues } from '../../../../shared/protocol/rest/client/topics-of-queues.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { UserView } from '../../../../shared/protocol/rest/security-schemas.ts'
@@ -31,10 +31,14 @@ export function CreateUser({ roles, close }: Closable & { readonly roles: readon
   const [made, setMade] = useState<UserView | null>(null)
   const name = fields.name.trim()
   const namesOf = (use: (typeof USES)[number]['use']): string[] => fields[use].split(/[\s,]+/).filter(Boolean)
-  const command = commandLine('user create', [name], {
-    '--role': fields.role,
-    ...Object.fromEntries(USES.map(({ use }) => [`--${use}`, namesOf(use)])),
-  })
+  const command = commandLine(
+    'user create',
+    [name],
+    filledIn({
+      '--role': fields.role,
+      ...Object.fromEntries(USES.map(({ use }) => [`--${use}`, namesOf(use)])),
+    }),
+  )
   const run = async (): Promise<void> => {
     const acls = applicationAcls(`User:${name}`, {
       ...Object.fromEntries(USES.map(({ use }) => [use, namesOf(use)])),

@@ -9,7 +9,11 @@ import { logIn } from '../../api/session.ts'
 import { Copy, sentence } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
 
-export function Secret({ user: { name, secret = '', warnings = [] } }: { readonly user: UserView }): VNode {
+export function Secret({
+  user: { name, secret = '', warnings = [] },
+}: {
+  readonly user: Pick<UserView, 'name' | 'secret' | 'warnings'>
+}): VNode {
   return (
     <>
       <p role="status">This is the secret of {printable(name)}. It is shown only now.</p>
@@ -26,40 +30,38 @@ export function Secret({ user: { name, secret = '', warnings = [] } }: { readonl
   )
 }
 
-/** A rotation: the old secret stays good until its owner has the new one. So a lost response or a closed tab locks nobody out. */
-export function OwnSecret({ user, close }: Closable & { readonly user: UserList['users'][number] }): VNode {
-  const { name } = user
-  const [made, setMade] = useState<UserView | null>(null)
-  const change = (body: { readonly rotation: 'begin' | 'end'; readonly secret?: true }): Promise<UserView> =>
-    write(routes.changeUser, { ...ofUser(name), body })
-  const retire = async (): Promise<void> => {
+/** The secret is made here, and shown before it is set. So a lost response or a closed tab locks nobody out. */
+export function OwnSecret({
+  user: { name },
+  close,
+}: Closable & { readonly user: UserList['users'][number] }): VNode {
+  const [secret] = useState(newSecret)
+  const run = async (): Promise<void> => {
     // That ends all logins of this user.
-    await change({ rotation: 'end' })
-    await logIn(name, made!.secret!)
+    await write(routes.changeUser, { ...ofUser(name), body: { password: secret } })
+    await logIn(name, secret)
     close()
   }
   return (
     <Dialog title="A new secret for yourself" close={close}>
-      {made === null ? (
-        <ActionForm
-          verb="Make a secret"
-          command={commandLine('user password', [name], { '--keep-old': true })}
-          run={async () => setMade(await change({ rotation: 'begin', secret: true }))}
-        >
-          <p>Your present secret stays good until you end it in the next step.</p>
-        </ActionForm>
-      ) : (
-        <ActionForm
-          key="retire"
-          verb="End the old secret"
-          command={commandLine('user retire-secret', [name])}
-          confirm={name}
-          run={retire}
-        >
-          <Secret user={made} />
-          <p>Store it first. Then end the old one, and with it your other logins and connections.</p>
-        </ActionForm>
-      )}
+      <ActionForm
+        verb="Use this secret"
+        command={commandLine('user password', [name])}
+        confirm={name}
+        run={run}
+      >
+        <Secret user={{ name, secret }} />
+        <p>
+          Store it first. Your present secret stays good until you confirm, and then ends with your other
+          logins and connections.
+        </p>
+      </ActionForm>
     </Dialog>
   )
+}
+
+function newSecret(): string {
+  return Array.from(crypto.getRandomValues(new Uint8Array(24)), byte =>
+    byte.toString(16).padStart(2, '0'),
+  ).join('')
 }

@@ -109,7 +109,9 @@ function UserActions({ user, roles }: WithRoles & { readonly user: User }): VNod
   )
 }
 
-function ChangeRole({ user, roles, close }: Closable & WithRoles & { readonly user: User }): VNode {
+function ChangeRole({ user: latest, roles, close }: Closable & WithRoles & { readonly user: User }): VNode {
+  // Or the button could turn into its opposite under the pointer.
+  const [user] = useState(latest)
   const [{ role }, bind] = useFields({ role: 'viewer' })
   const has = user.roles.includes(role)
   const run = () =>

@@ -1,11 +1,12 @@
 import type { VNode } from 'preact'
+import { rebalanceWaitText } from '../../../../shared/protocol/rest/rebalance-text.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { write } from '../../api/client.ts'
 import { useOverview } from '../../api/feed.ts'
 import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'
-import { Command, Cut, Empty, Title } from '../../parts/basics.tsx'
+import { Command, Cut, Empty, sentence, Title } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { PAGE_ROWS, Table } from '../../parts/table.tsx'
 import { count, size } from '../../text/numbers.ts'
@@ -47,7 +48,7 @@ export function BrokersPage(): VNode | null {
           <Command line="dmq storage --help" />
         </Empty>
       )}
-      {isRebalancing && <p class="notice">A rebalance is under way.</p>}
+      {isRebalancing && <RebalanceState />}
       {partitions.moving + partitions.waitingToMove > 0 && <Moves />}
     </>
   )
@@ -93,5 +94,14 @@ export function Moves(): VNode {
       />
       <Cut shown={PAGE_ROWS} of={moves.length} />
     </>
+  )
+}
+
+function RebalanceState(): VNode {
+  const { waitsFor = [] } = useRead(requestOf(routes.describeRebalance)).data ?? {}
+  return (
+    <p class="notice">
+      {['A rebalance is under way.', ...waitsFor.map(one => sentence(rebalanceWaitText(one)))].join(' ')}
+    </p>
   )
 }

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
 import type { GroupView, ResetAnswer, ResetBody } from '../../../../shared/protocol/rest/group-schemas.ts'
@@ -71,12 +71,16 @@ export function ResetOffsets({
     reset({
       offsets: moves.map(({ before: _, after, ...where }) => ({ ...where, offset: after })),
     }).then(close)
-  const command = commandLine('group reset-offsets', [groupId], {
-    '--to': place.to,
-    '--shift': place.shift,
-    '--topic': topic,
-    '--yes': true,
-  })
+  const command = commandLine(
+    'group reset-offsets',
+    [groupId],
+    filledIn({
+      '--to': place.to,
+      '--shift': place.shift,
+      '--topic': topic,
+      '--yes': true,
+    }),
+  )
   const sum = (sign: number): number =>
     moves.reduce((all, { before, after }) => all + Math.max(0, sign * (after - (before ?? after))), 0)
   const firsts = moves.filter(({ before }) => before === null).length

@@ -193,7 +193,7 @@ export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
   const command = commandLine('queue set-key', [queue], {
     '--key': key,
     ...(state && { [`--${state}`]: true }),
-    '--reset': resets.map(name => KEY_SETTING_FLAGS[name]),
+    '--unset': resets.map(name => KEY_SETTING_FLAGS[name]),
     '--weight': body.weight,
     '--max-running': body.maxRunning,
     '--rate': givenRate,

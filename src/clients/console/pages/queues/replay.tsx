@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import type { QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -37,11 +37,15 @@ export function Replay({ queue, close }: Closable & { readonly queue: QueueView 
     <Dialog title={`Replay events for ${queue.displayName ?? queue.name}`} close={close}>
       <ActionForm
         verb="Replay"
-        command={commandLine('queue replay', [queue.name], {
-          '--from': range.from,
-          '--to': range.to,
-          '--yes': true,
-        })}
+        command={commandLine(
+          'queue replay',
+          [queue.name],
+          filledIn({
+            '--from': range.from,
+            '--to': range.to,
+            '--yes': true,
+          }),
+        )}
         isReady={Boolean(events)}
         run={run}
       >

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import { positionText } from '../../../../shared/base/position-text.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
@@ -67,6 +67,9 @@ export function Records({
         <p class="notice">This leaves out {some(figures.leaderless, 'partition')} without a leader.</p>
       )}
       {found.undecoded !== undefined && <p class="notice">{sentence(undecodedText(found.undecoded))}</p>}
+      {Boolean(found.deleted) && (
+        <p class="notice">Up to {some(found.deleted!, 'record')} were deleted before they could be shown.</p>
+      )}
       {found.gapAt !== undefined && (
         <p class="notice">
           Records from before <Time at={found.gapAt} /> may be missing: it had to begin again at the newest.
@@ -251,11 +254,15 @@ function commandOf(
   const place = isLive
     ? { '--follow': true }
     : { '--newest-first': from === '', '--from': from, '--limit': 50 }
-  return commandLine('consume', [topic], {
-    ...place,
-    '--partition': partition,
-    '--contains': filter,
-    '--where': where,
-    '--decode': decodes,
-  })
+  return commandLine(
+    'consume',
+    [topic],
+    filledIn({
+      ...place,
+      '--partition': partition,
+      '--contains': filter,
+      '--where': where,
+      '--decode': decodes,
+    }),
+  )
 }

@@ -33,6 +33,8 @@ export type Found = {
   readonly error: RequestFailed | null
   /** Records that a sample has left out. */
   readonly leftOut: number
+  /** Offsets that were deleted before it came to them. */
+  readonly deleted?: number
   /** The first record that might match, and could not be decoded. */
   readonly undecoded?: string | undefined
   /** When it could last not go on from where it was. */
@@ -114,6 +116,7 @@ function withLine(found: Found, line: RecordLine | ReadingLine, before: Found, w
     progress: line,
     read: before.read + line.read,
     leftOut: before.leftOut + (line.leftOut ?? 0),
+    deleted: (before.deleted ?? 0) + (line.deleted ?? 0),
     undecoded: found.undecoded ?? line.undecoded,
   }
 }

@@ -70,6 +70,9 @@ export function WriteRecord({ topic, close }: Closable & { readonly topic: strin
   )
 }
 
+/** In another topic the key decides on the partition. */
+const BY_KEY = "jq -c 'del(.partitions)'"
+
 /** Writes the same key, value and headers again, with the time of now. */
 export function SendAgain({
   topic,
@@ -94,7 +97,11 @@ export function SendAgain({
     <Dialog title="Send this record again" close={close}>
       <ActionForm
         verb="Send"
-        command={`${source} | ${commandLine('produce', [to.trim()], { '--json': true })}`}
+        command={[
+          source,
+          ...(to.trim() === topic ? [] : [BY_KEY]),
+          commandLine('produce', [to.trim()], { '--json': true }),
+        ].join(' | ')}
         isReady={to.trim() !== ''}
         run={run}
       >

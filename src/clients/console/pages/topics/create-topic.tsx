@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../../shared/protocol/rest/schemas.ts'
 import { asTyped, write } from '../../api/client.ts'
@@ -27,11 +27,15 @@ export function CreateTopic({ close }: Closable): VNode {
     allowOffline: true,
     config: Object.fromEntries(config),
   }
-  const command = commandLine('topic create', [topic.topicName], {
-    '--partitions': fields.partitions,
-    '--replication-factor': fields.replicas,
-    '--config': config.map(pair => pair.join('=')),
-  })
+  const command = commandLine(
+    'topic create',
+    [topic.topicName],
+    filledIn({
+      '--partitions': fields.partitions,
+      '--replication-factor': fields.replicas,
+      '--config': config.map(pair => pair.join('=')),
+    }),
+  )
 
   const planning = useWork()
   const [asked, setAsked] = useState('')

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { commandLine } from '../../../../shared/base/command-line.ts'
+import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import type { TopicFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import type { RightsView, TopicConfigs } from '../../../../shared/protocol/rest/overview-schemas.ts'
 import { requestOf } from '../../../../shared/protocol/rest/request.ts'
@@ -115,7 +115,7 @@ function ChangeReplicas({ figures: { name, replicationFactor, bytes }, close }: 
     <Dialog title={`Replicas of ${name}`} close={close}>
       <ActionForm
         verb="Change"
-        command={commandLine('topic alter', [name], { '--replication-factor': replicas })}
+        command={commandLine('topic alter', [name], filledIn({ '--replication-factor': replicas }))}
         isReady={replicas !== `${replicationFactor}`}
         run={run}
       >

@@ -246,8 +246,27 @@ describe('a rebalance with a stored plan', () => {
     const without3 = planned.map(id => (id === 3 ? 1 : id))
     await stage.brokers.drain(3, 'DRAIN', WRITE)
     assert.deepEqual([await run(), moves.rebalanceLeft.length], [without3, 3])
+    assert.deepEqual(
+      moves.rebalanceWaitsFor.map(({ brokerId }) => brokerId),
+      [3],
+    )
     await stage.brokers.drain(3, 'DECOMMISSION', WRITE)
     assert.deepEqual([await run(), moves.isRebalancing], [without3, false])
+  })
+
+  test('does not move a partition again that an operator has moved back', async () => {
+    const { stage, planned, run } = await begun()
+    await stage.brokers.drain(3, 'DRAIN', WRITE)
+    const partition = (await run()).indexOf(2)
+    await stage.proposer.propose({
+      type: 'AlterReplicasCommand',
+      cause: 'MANUAL',
+      changes: [{ topic: 't', partition, replicas: [1] }],
+    })
+    assert.deepEqual(
+      await run(),
+      planned.map((id, i) => (id === 3 || i === partition ? 1 : id)),
+    )
   })
 
   test('that was cut goes on until the load is even', async () => {
