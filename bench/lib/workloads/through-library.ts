@@ -22,7 +22,7 @@ export function dmqQueue(name: string, cluster: Cluster): System {
       add: jobs => queue.sendMany(jobs.map(libraryJob)),
       has: async id => (await queue.job(id)) !== null,
       async work(concurrency, handler) {
-        const worker = queue.work(handler, { concurrency })
+        const worker = queue.work(handler, { concurrency, onError() {} })
         return () => worker.stop()
       },
       [Symbol.asyncDispose]: async () => void (await queue.purge()),
