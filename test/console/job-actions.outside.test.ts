@@ -199,7 +199,7 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     await visit.press('Settings')
     await setKey({ maxRunning: 7 })
     await visit.fill({ Weight: '3', 'Max jobs': '' })
-    await visit.sees(/--key acme --reset max-jobs --weight 3/, 'dialog')
+    await visit.sees(/--key acme --unset max-jobs --weight 3/, 'dialog')
     await visit.press('Save')
     await visit.sees(/Settings\s+weight 3, max running 7$/m)
   })

@@ -180,7 +180,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press(`Change ${MARKUP}`)
     await visit.choose('Its jobs', 'pause')
     await visit.fill({ Weight: '3', Rate: '0' })
-    await visit.sees(/dmq queue set-key tenants --key '<img.*' --pause --reset --weight 3 --rate ''/)
+    await visit.sees(/dmq queue set-key tenants --key '<img.*' --pause --weight 3 --rate ''/)
     await visit.isAccessible()
     await visit.press('Save')
     await visit.page.getByRole('link', { name: 'Paused, held or with settings' }).click()

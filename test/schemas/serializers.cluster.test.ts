@@ -148,7 +148,7 @@ describe("the requests of Confluent's serializers and tools", () => {
     assert.equal(out.trim(), '{"at":"1970-01-01T00:00:00.002Z"}')
     assert.match(
       err,
-      /leaves out records that cannot be decoded.*The first is 0\/\d+: the registry has no schema/,
+      /leaves out records that cannot be decoded.*The first is 0:\d+: the registry has no schema/,
     )
     const refused = await search('at > "noon"')
     assert.notEqual(refused.code, 0)

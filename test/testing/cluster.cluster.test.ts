@@ -134,11 +134,11 @@ describe('a cluster of one broker', () => {
     const withinMs = 50
     await assert.rejects(
       cluster.records('bills', { atLeast: 2, withinMs }),
-      /waited 50 ms: bills has 1 records of 2:\n {2}0\/0 o-1: billed\nLast in the cluster:\n.*topic bills created/s,
+      /waited 50 ms: bills has 1 records of 2:\n {2}0:0 o-1: billed\nLast in the cluster:\n.*topic bills created/s,
     )
     await assert.rejects(
       cluster.consumed('billing', { withinMs }),
-      /group billing is not done: it has not come yet\ntopic bills has 1 records\n {2}0\/0 o-1: billed\nGroups: none/,
+      /group billing is not done: it has not come yet\ntopic bills has 1 records\n {2}0:0 o-1: billed\nGroups: none/,
     )
     await assert.rejects(cluster.createTopic('bills'), /bills exists already/)
     await assert.rejects(

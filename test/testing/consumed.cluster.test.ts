@@ -65,7 +65,7 @@ describe('waiting for a group', () => {
     await failed.promise
     await assert.rejects(
       cluster.consumed('billing', WITHIN),
-      /group billing is not done: 1 records of orders-0\n {2}0\/1 o-2: bad\nGroups: billing\. billing is \w+, with [01] members\. /,
+      /group billing is not done: 1 records of orders-0\n {2}0:1 o-2: bad\nGroups: billing\. billing is \w+, with [01] members\. /,
     )
   })
 
@@ -78,7 +78,7 @@ describe('waiting for a group', () => {
     await new Promise(resolve => consumer.on('consumer.stop', resolve))
     await assert.rejects(
       cluster.consumed('billing', WITHIN),
-      /not done: its members have left, and committed nothing\ntopic orders has 1 records\n {2}0\/0 o-1: x\nGroups: billing/,
+      /not done: its members have left, and committed nothing\ntopic orders has 1 records\n {2}0:0 o-1: x\nGroups: billing/,
     )
   })
 
@@ -106,7 +106,7 @@ describe('waiting for a group', () => {
     assert.equal(errorCode, 0)
     await assert.rejects(
       cluster.consumed('billing', WITHIN),
-      /group billing is not done: there is no topic order\ntopic orders has 1 records\n {2}0\/0 null: x\n/,
+      /group billing is not done: there is no topic order\ntopic orders has 1 records\n {2}0:0 null: x\n/,
     )
     client.close()
   })

@@ -30,11 +30,11 @@ test('the same interface, with processes that are really killed', async () => {
 
   await assert.rejects(
     cluster.records('orders', { atLeast: 3, withinMs: 50 }),
-    /orders has 2 records of 3:\n {2}0\/0 null: .*\n {2}1\/0 o-1: first\n/,
+    /orders has 2 records of 3:\n {2}0:0 null: .*\n {2}1:0 o-1: first\n/,
   )
   await assert.rejects(
     cluster.consumed('billing', { withinMs: 50 }),
-    /billing is not done: it has not come yet\ntopic orders has 2 records\n.*\n {2}1\/0 o-1: first\n/,
+    /billing is not done: it has not come yet\ntopic orders has 2 records\n.*\n {2}1:0 o-1: first\n/,
   )
 
   const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING })
@@ -57,7 +57,7 @@ test('the same interface, with processes that are really killed', async () => {
   await cluster.produce('orders', { key: 'o-2', value: 'later', partition: 1 })
   await assert.rejects(
     cluster.consumed('billing', { withinMs: 50 }),
-    /billing is not done: 1 records of orders-1\n {2}1\/1 o-2: later\n/,
+    /billing is not done: 1 records of orders-1\n {2}1:1 o-2: later\n/,
   )
 
   const leader = await cluster.leader('orders', 1)

@@ -42,7 +42,7 @@ test('a consumer that joined too late is named as the cause', async () => {
   await cluster.assigned('billing', { withinMs })
   await assert.rejects(
     cluster.consumed('billing', { withinMs: 10 }),
-    /0\/0 null: early\nIt joined too late for them.*cluster\.assigned/,
+    /0:0 null: early\nIt joined too late for them.*cluster\.assigned/,
   )
 })
 

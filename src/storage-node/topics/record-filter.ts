@@ -1,3 +1,4 @@
+import { positionText } from '../../shared/base/position-text.ts'
 import type { ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
 import { type Matches, matcherOf } from '../../shared/where/where.ts'
 import { jsonOf, type TopicRecord } from './topic-record.ts'
@@ -21,7 +22,7 @@ export class RecordFilter {
       this.#matches(jsonOf(record, 'value') ?? record.value, record.quantities)
     const decoded = record.decoded?.value
     if (!isWanted && decoded !== undefined && 'error' in decoded)
-      this.#undecoded ??= `${record.partition}/${record.offset}: ${decoded.error}`
+      this.#undecoded ??= `${positionText(record)}: ${decoded.error}`
     return isWanted
   }
 
