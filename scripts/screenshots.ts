@@ -55,7 +55,7 @@ async function shoot(state: string, places: Readonly<Record<string, string>>): P
     await visit.go(place.replace('99999', (await cluster.read('/cluster/summary')).body.version))
     await sleep(1_200)
     await page.setViewportSize({
-      width: 1200,
+      width: 1_280,
       height: name === 'groups' ? 300 : name === 'queue' ? 900 : 720,
     })
     await page.screenshot({ path: join(folder, `${state}-${name}.png`) })

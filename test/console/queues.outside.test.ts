@@ -465,7 +465,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Limits')
     await visit.fill({ Rate: '', 'Max running': '3' })
     await visit.page.getByLabel('When an application starts').selectOption('pin')
-    await visit.sees(/dmq queue limit crm --max-running 3 --pin --rate ''/)
+    await visit.sees(/dmq queue limit crm --rate '' --max-running 3 --pin\s/)
     await visit.isAccessible()
     await visit.press('Save')
     await visit.sees(/Max running\s*3\s*Limits\s*pinned/)

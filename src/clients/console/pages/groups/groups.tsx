@@ -57,7 +57,7 @@ const COLUMNS: readonly Column<GroupFigures>[] = [
     title: 'Lag',
     sort: 'lag',
     is: 'number',
-    cell: ({ lag, uncommitted }) => `${count(lag)}${uncommitted ? ' or more' : ''}`,
+    cell: ({ lag, uncommitted }) => `${count(lag)}${uncommitted && lag !== null ? ' or more' : ''}`,
   },
   { title: 'Behind', sort: 'lagMs', is: 'number', cell: ({ lagMs }) => span(lagMs) },
   { title: 'Trend', sort: 'lagRate', is: 'wide', cell: trendOf },

@@ -204,7 +204,7 @@ export function ChangeKey({ queue, view, close }: OfKey & Closable): VNode {
     <Dialog title={`Key ${printable(key)}`} close={close}>
       <ActionForm
         verb="Save"
-        command={givenRate === '' ? `${command} --rate ''` : command}
+        command={command}
         isReady={state !== undefined || Object.keys(limits).length > 0}
         run={() => write(routes.setKey, { ...ofGroup(queue), body: body as SetKeyBody }).then(close)}
       >

@@ -64,12 +64,11 @@ export function Limits({
     '--max-jobs-per-key': numberOf('maxJobsPerKey'),
     [`--${values.lasts}`]: changed('lasts') !== undefined,
   })
-  const removed = `${changed('rate') === '' ? " --rate ''" : ''}${changed('ratePerKey') === '' ? " --rate-per-key ''" : ''}`
   return (
     <Dialog title={`Limits of ${displayName}`} close={close}>
       <ActionForm
         verb="Save"
-        command={`${command}${removed}`}
+        command={command}
         isReady={Object.values(body).some(value => value !== undefined)}
         run={() => write(routes.limitQueue, { ...ofGroup(name), body: body as LimitsBody }).then(close)}
       >

@@ -30,7 +30,7 @@ export function DeleteTopic({ figures, close }: Closable & { readonly figures: T
     ),
     ...(groups.data?.groups ?? []).map(
       group =>
-        `The group ${printable(group.name)} reads it, with ${some(group.members, 'member')} and a lag of ${count(group.lag)}${group.uncommitted ? ' or more' : ''}.`,
+        `The group ${printable(group.name)} reads it, with ${some(group.members, 'member')} and a lag of ${count(group.lag)}${group.uncommitted && group.lag !== null ? ' or more' : ''}.`,
     ),
   ]
   const isKnown = [queues, groups].every(({ data, error }) => (data ?? error) !== null)
