@@ -60,7 +60,7 @@ async function shoot(state: string, places: Readonly<Record<string, string>>): P
     })
     await page.screenshot({ path: join(folder, `${state}-${name}.png`) })
     if (everyPageIn === undefined) continue
-    await page.setViewportSize({ width: 360, height: 720 })
+    await page.setViewportSize({ width: 360, height: 1_400 })
     await page.emulateMedia({ colorScheme: 'dark' })
     await page.screenshot({ path: join(folder, `${state}-${name}-360.png`) })
     await page.emulateMedia({ colorScheme: 'light' })
