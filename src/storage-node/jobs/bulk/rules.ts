@@ -4,8 +4,8 @@ import type { Boundary, Shown, Wanted } from '../../../shared/protocol/peers/bul
 import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
 import { PHASES_OF, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
+import { generationIn } from '../log/run-id.ts'
 import { isCancelled, isFinished, isRunnable, originOf, type Status } from '../rules/status.ts'
-import { generationIn } from '../subscription/cursor.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, waitsForKey: boolean): Phase {

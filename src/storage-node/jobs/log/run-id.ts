@@ -28,3 +28,8 @@ function endFor(queue: string | undefined): string {
 export function runIdOfRun(name: Buffer | string, dueAt: number): string {
   return `${name}@${new Date(dueAt).toISOString()}`
 }
+
+/** Returns the generation in the run id of an event's job; 0: it has none. */
+export function generationIn(runId: string): number {
+  return Number.parseInt(/^\d+-\d+@([0-9a-z]+)$/.exec(runId)?.[1] ?? '0', 36)
+}

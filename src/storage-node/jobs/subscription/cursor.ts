@@ -339,11 +339,6 @@ export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: num
   return `${partition}-${offset}${generation === 0 ? '' : `@${generation.toString(36)}`}`
 }
 
-/** Returns the generation in the run id of an event's job; 0: it has none. */
-export function generationIn(runId: string): number {
-  return Number.parseInt(/^\d+-\d+@([0-9a-z]+)$/.exec(runId)?.[1] ?? '0', 36)
-}
-
 /** True if the cursor has yet to reach some of these offsets. */
 export function isBefore({ next }: Pick<Cursor, 'next'>, ends: Offsets = []): boolean {
   return ends.some((end, i) => (next[i] ?? 0) < end)
