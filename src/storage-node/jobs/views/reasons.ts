@@ -31,6 +31,8 @@ class ReasonTally {
 }
 
 const PAGE = 1_000
+/** Without a filter so many jobs are counted however busy the node is, so that the figures of a small queue are whole. */
+const COUNTED_MIN = 5_000
 
 /** `before`: the `next` of the last response, which begins with the first letter of its phase. */
 export async function countReasons(
@@ -48,10 +50,12 @@ export async function countReasons(
   const tally = new ReasonTally()
   const end = clock.monotonic() + SEARCH_MS / 5
   let after = before?.slice(1)
+  let counted = 0
   do {
     const { jobs, next } = await listJobs(queue, { phases: [phase], filter, after, limit: PAGE })
     for (const { job } of jobs) tally.add(job.reason ?? '', job.diedAt ?? lastSetbackOf(job.status)?.at ?? 0)
     after = next ?? undefined
-  } while (after !== undefined && clock.monotonic() < end)
+    counted += PAGE
+  } while (after !== undefined && (clock.monotonic() < end || (filter === null && counted <= COUNTED_MIN)))
   return tally.counts(after === undefined ? null : `${phase[0]}${after}`)
 }
