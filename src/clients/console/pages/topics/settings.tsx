@@ -49,7 +49,7 @@ export function Settings({
       is: 'number',
       cell: config => (
         <Opener label="Edit" name={config.name}>
-          {close => <EditConfig {...{ figures, config, close }} all={data!.configs} />}
+          {close => <EditConfig figures={figures} config={config} close={close} all={data!.configs} />}
         </Opener>
       ),
     })
