@@ -12,6 +12,8 @@ const EXECUTABLE = (process.env.PATH ?? '')
   .find(existsSync)
 /** Only a wait that would never end takes so long. */
 const WAIT_MS = Number(process.env.DMQ_BROWSER_WAIT_MS ?? 90_000)
+/** A folder for a picture of the pages and dialogs that the tests use, wide and narrow. */
+const PICTURES = process.env.DMQ_BROWSER_PICTURES
 
 export const CHROMIUM: Program = { name: 'Chromium', isInstalled: () => EXECUTABLE !== undefined }
 
@@ -71,7 +73,10 @@ export class Visit {
   }
 
   async press(name: string | RegExp): Promise<void> {
-    await this.#scope.getByRole('button', { name, exact: true }).click()
+    const button = this.#scope.getByRole('button', { name, exact: true })
+    await button.waitFor()
+    await this.#takePictures()
+    await button.click()
   }
 
   async fill(fields: Record<string, string>): Promise<void> {
@@ -160,6 +165,7 @@ export class Visit {
         `axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], ...options })}).then(({ violations }) => violations.map(({ id, nodes }) => id + ': ' + nodes[0].html + nodes[0].failureSummary))`,
       )
     assert.deepEqual(await found({}), [], page.url())
+    await this.#takePictures()
     await page.emulateMedia({ colorScheme: 'dark' })
     await page.setViewportSize({ width: 360, height: 720 })
     assert.deepEqual(await found({}), [], `${page.url()}, dark and narrow`)
@@ -170,6 +176,19 @@ export class Visit {
     )
     await page.emulateMedia({ colorScheme: 'light' })
     await page.setViewportSize({ width: 1280, height: 800 })
+  }
+
+  async #takePictures(): Promise<void> {
+    if (PICTURES === undefined) return
+    const { page } = this
+    const title = (await page.locator('dialog[open] h2').allInnerTexts()).at(-1) ?? new URL(page.url()).hash
+    const name = title.replaceAll(/\W+/g, '-').slice(0, 40)
+    const before = page.viewportSize()!
+    for (const width of [1_280, 360]) {
+      await page.setViewportSize({ width, height: 800 })
+      await page.screenshot({ path: join(PICTURES, `${width}-${name}.png`) })
+    }
+    await page.setViewportSize(before)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

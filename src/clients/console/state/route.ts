@@ -32,9 +32,11 @@ function decoded(segment: string): string {
   }
 }
 
-/** Leaves out what is empty. */
+/** Leaves out what is empty, but for a key: the empty one is a key like any other. */
 export function queryText(query: Query): string {
-  const given = Object.entries(query).filter(([, value]) => value != null && value !== '' && value !== false)
+  const given = Object.entries(query).filter(
+    ([name, value]) => value != null && value !== false && (value !== '' || name === 'key'),
+  )
   const text = `${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`
   // Times stay readable, and a list of offsets stays short.
   return text === '' ? '' : `?${text.replaceAll('%3A', ':').replaceAll('%2C', ',')}`
@@ -47,11 +49,7 @@ export function href(path: readonly (string | number)[], query: Query = {}): str
 /** Returns the address of this page with other values. */
 export function hrefWith(changes: Query): string {
   const { path, query } = route.value
-  const address = href(path, { ...query, ...changes })
-  // The empty key is a key.
-  return query.key === '' && !('key' in changes)
-    ? `${address}${address.includes('?') ? '&' : '?'}key=`
-    : address
+  return href(path, { ...query, ...changes })
 }
 
 export function go(address: string): void {

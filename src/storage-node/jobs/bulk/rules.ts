@@ -51,8 +51,13 @@ function hasMatchedSince(status: Status, { phases, filter = {} }: Wanted, { at }
   if (!PHASES_OF.unfinished.every(one => phases.includes(one))) return changedAt(status) <= at
   // Between the unfinished states jobs move all the time. Who takes all of those means such a job too, but none that was dead.
   if (isFinished(status)) return status.finishedAt <= at || phases.includes('completed')
-  const wasDead = status.failures !== undefined && status.attempts === 0 && (status.availableAt ?? 0) > at
-  return !wasDead || phases.includes('dead')
+  return phases.includes('dead') || !mayHaveBeenDead(status, at)
+}
+
+/** A retry counts the attempts anew, and keeps the failures. It was done by the first failure that counts, at the latest. */
+function mayHaveBeenDead({ failures = [], attempts, availableAt = 0 }: Status, at: number): boolean {
+  if (failures.length <= attempts) return false
+  return (attempts === 0 ? availableAt : failures.at(-attempts)!.at) > at
 }
 
 function wasCounted(status: Status, wanted: Wanted, boundary: Boundary): boolean {

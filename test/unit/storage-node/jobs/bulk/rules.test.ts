@@ -8,7 +8,7 @@ const SHOWN = {
   sequence: 10,
   shown: { at: 1_000, events: { topicId: 't', ends: [20], unread: 5 } },
 }
-const failedAt = (at: number) => ({ failures: [{ at, reason: 'down' }] })
+const failedAt = (...times: number[]) => ({ failures: times.map(at => ({ at, reason: 'down' })) })
 const dead = (finishedAt: number) => ({ list: 'failed', finishedAt, ...failedAt(finishedAt) })
 
 const CASES = [
@@ -57,11 +57,35 @@ const CASES = [
     {},
     'taken',
   ],
+  [
+    'a dead one that was retried since',
+    { ...failedAt(900), attempts: 0, availableAt: 1_001 },
+    'available',
+    PHASES_OF.unfinished,
+    {},
+    'left',
+  ],
+  [
+    'a dead one that was retried since, and has failed again',
+    { ...failedAt(900, 1_002), list: 'delayed', attempts: 1 },
+    'retrying',
+    PHASES_OF.unfinished,
+    {},
+    'left',
+  ],
+  [
+    'one that was retried before, and has failed twice again',
+    { ...failedAt(800, 900, 1_002), list: 'delayed', attempts: 2 },
+    'retrying',
+    PHASES_OF.unfinished,
+    {},
+    'taken',
+  ],
   ['an event that has come since', { serial: 11, origin: '@0-20' }, 'available', ['available'], {}, 'left'],
 ] as const
 
 for (const [what, facts, phase, phases, filter, verdict] of CASES)
   test(`a removal of what was shown: ${what} is ${verdict}`, () => {
-    const status: any = { list: 'ready', serial: 5, turn: 5, ...facts }
+    const status: any = { list: 'ready', serial: 5, turn: 5, attempts: 1, ...facts }
     assert.equal(verdictOn(status, phase, { action: 'remove', phases: [...phases], filter }, SHOWN), verdict)
   })

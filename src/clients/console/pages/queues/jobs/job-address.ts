@@ -49,5 +49,5 @@ export function titleOf(found: FoundJob): string {
 
 /** Returns the address of a key's page. Empty values are left out of addresses, and the empty key is a key. */
 export function keyHref(queue: string, key: string): string {
-  return `${href(['queues', queue, 'keys'], { key })}${key === '' ? '?key=' : ''}`
+  return href(['queues', queue, 'keys'], { key })
 }
