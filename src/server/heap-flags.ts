@@ -33,14 +33,14 @@ function nameOf(flag: string): string {
  */
 export function keepHeapTight(): void {
   flushCompileCache()
-  letHeapGrow('usual')
+  letHeapGrow(GROWTH_PERCENT.usual)
 }
 
 /** By how much the heap grows beyond its live objects before the next full collection. */
-const GROWTH_PERCENT = { usual: 40, nearLimit: 10 }
+export const GROWTH_PERCENT = { usual: 40, nearLimit: 10 }
 
-export function letHeapGrow(by: keyof typeof GROWTH_PERCENT): void {
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[by]}`)
+export function letHeapGrow(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`)
 }
 
 /**

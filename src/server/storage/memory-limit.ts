@@ -1,10 +1,22 @@
+import { getHeapStatistics } from 'node:v8'
 import type { Clock } from '../../shared/io/clock.ts'
 import { cFunction } from '../../shared/io/libc.ts'
-import { letHeapGrow } from '../heap-flags.ts'
+import { GROWTH_PERCENT, letHeapGrow } from '../heap-flags.ts'
 
 const LOOK_MS = 200
 /** Below this share of its limit a node keeps its garbage and what it has freed, since that is faster. */
 const NEAR_SHARE = 0.9
+/** V8 counts new buffers as growth of the heap. With less room than this, a node that moves large records collects without a pause. */
+const GARBAGE_BYTES = 64 * 1024 * 1024
+const PERCENT_STEP = 20
+
+/** A node that is far from its limit may fill a third of the way there with garbage. */
+export function growthPercentOf(limitBytes: number, residentBytes: number, heapBytes: number): number {
+  const room = NEAR_SHARE * limitBytes - residentBytes
+  if (room <= 0) return GROWTH_PERCENT.nearLimit
+  const percent = (100 * Math.min(GARBAGE_BYTES, room / 3)) / heapBytes
+  return Math.max(GROWTH_PERCENT.usual, percent - (percent % PERCENT_STEP))
+}
 
 type Trim = { async(pad: number, done: () => void): void }
 
@@ -14,12 +26,12 @@ type Trim = { async(pad: number, done: () => void): void }
  */
 export function saveMemoryNearLimit(clock: Pick<Clock, 'timer'>, limitBytes: number): void {
   const trim = cFunction('int malloc_trim(size_t)') as Trim | null
-  let wasNear = false
+  let percent = GROWTH_PERCENT.usual
   function look(): void {
-    const isNear = process.memoryUsage.rss() >= NEAR_SHARE * limitBytes
-    if (isNear !== wasNear) letHeapGrow(isNear ? 'nearLimit' : 'usual')
-    wasNear = isNear
-    if (isNear && trim !== null) trim.async(0, lookLater)
+    const before = percent
+    percent = growthPercentOf(limitBytes, process.memoryUsage.rss(), getHeapStatistics().used_heap_size)
+    if (percent !== before) letHeapGrow(percent)
+    if (percent === GROWTH_PERCENT.nearLimit && trim !== null) trim.async(0, lookLater)
     else lookLater()
   }
   function lookLater(): void {

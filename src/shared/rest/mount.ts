@@ -5,6 +5,7 @@ import type { Call, Endpoint } from './endpoint.ts'
 import { enter } from './enter.ts'
 import { judge } from './rights/judge.ts'
 import type { Guard } from './rights/key-proof.ts'
+import { attachSentValues } from './sent-values.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -38,8 +39,10 @@ export function mount<Context extends Guard>(
         done()
       },
       ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
-      handler: async (request, reply) =>
-        answers.send(request, reply, await enter(endpoint, context, callOf(operation, request, reply))),
+      handler: async (request, reply) => {
+        attachSentValues(endpoint.name, request.body, request.rawValues)
+        return answers.send(request, reply, await enter(endpoint, context, callOf(operation, request, reply)))
+      },
     })
   }
 }
@@ -58,6 +61,7 @@ function callOf(operation: string, request: FastifyRequest, reply: FastifyReply)
     url,
     headers,
     rawBody,
+    valueBytes: request.rawValues?.length ?? 0,
     setHeader,
     left: () => leaving(reply),
   }

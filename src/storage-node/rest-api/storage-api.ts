@@ -13,6 +13,7 @@ import { OPERATIONS, type Operations } from '../../shared/rest/operations/operat
 import type { CallersParts } from '../../shared/rest/rights/callers.ts'
 import { identifyCallers } from '../../shared/rest/rights/callers.ts'
 import { handleStorageSecurityReport } from '../../shared/rest/security-report.ts'
+import { takeRawValues } from '../../shared/rest/sent-values.ts'
 import { SessionEndpoints } from '../../shared/rest/session-endpoints.ts'
 import { serveCallStreams } from '../../shared/rest/stream/call-streams.ts'
 import type { StorageContext } from './context.ts'
@@ -198,6 +199,7 @@ export async function storageApi(
   const answers = new Answers(context.clock)
   await app.register(async scope => {
     keepRawJson(scope)
+    takeRawValues(scope)
     scope.addContentTypeParser([LINES, PIECES], { parseAs: 'buffer' }, (_, body, done) => done(null, body))
     mount(scope, STORAGE, context, answers)
   })

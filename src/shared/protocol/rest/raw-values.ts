@@ -1,4 +1,4 @@
-// On a stream, the data of jobs follows the JSON of its frame as bytes. So nobody escapes or parses it between sender and worker.
+// The data of jobs follows the JSON of a call as bytes. So nobody escapes or parses it between sender and worker.
 //
 //   JSON  0x00  value of the first job  0x00  value of the second  ...
 //
@@ -6,6 +6,8 @@
 
 /** Both ends send this header with the upgrade. An end that lacks it gets only JSON. */
 export const RAW_VALUES_HEADER = 'dmq-raw-values'
+/** The type of such a body in a plain request. A node that takes it gives this as the value of that header. */
+export const RAW_VALUES_TYPE = 'application/x-dmq-raw-values'
 export const SEPARATOR = '\0'
 
 type Job = { value: unknown }

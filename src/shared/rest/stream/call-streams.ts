@@ -8,7 +8,7 @@ import { problemOf } from '../../http/problem.ts'
 import { connectionsMax } from '../../io/descriptors.ts'
 import { refuse } from '../../io/upgrade-refusal.ts'
 import { CALL_STREAM, STREAMED_ROUTES } from '../../protocol/rest/call-frames.ts'
-import { RAW_VALUES_HEADER } from '../../protocol/rest/raw-values.ts'
+import { RAW_VALUES_HEADER, RAW_VALUES_TYPE } from '../../protocol/rest/raw-values.ts'
 import { type Caller, isAnonymous, userNameOf } from '../../security/caller.ts'
 import type { Endpoint } from '../endpoint.ts'
 import { type CallersParts, callerOfStream, cutOff } from '../rights/callers.ts'
@@ -57,7 +57,7 @@ export function serveCallStreams<Context extends Guard>(
     )
     const hasRawValues = request.headers[RAW_VALUES_HEADER] !== undefined
     socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: ${CALL_STREAM.protocol}\r\n${hasRawValues ? `${RAW_VALUES_HEADER}: 1\r\n` : ''}\r\n`,
+      `HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: ${CALL_STREAM.protocol}\r\n${hasRawValues ? `${RAW_VALUES_HEADER}: ${RAW_VALUES_TYPE}\r\n` : ''}\r\n`,
     )
     new ServedStream(socket, head, loginOf(parts, caller, request), streamParts, hasRawValues)
   }

@@ -125,6 +125,7 @@ export class JobLeader implements RunTaker {
     this.#rules = this.store.rules
     if (before === this.#rules) return
     this.dispatch.rulesChanged()
+    this.#upkeep.runWithin(upkeepMsOf(this.store))
   }
 
   #written(written: Written): void {

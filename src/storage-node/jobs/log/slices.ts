@@ -12,7 +12,12 @@ import {
   isTransactional,
   lastOffsetOf,
 } from '../../../shared/protocol/kafka/record-batch.ts'
-import { type ReadRecord, recordAtPosition, recordHeadAt } from '../../../shared/protocol/kafka/records.ts'
+import {
+  positionOfRecord,
+  type ReadRecord,
+  recordAtPosition,
+  recordHeadAt,
+} from '../../../shared/protocol/kafka/records.ts'
 
 /** Only a slice of one record is longer. */
 const SLICE_BYTES = 8 * 1024
@@ -113,10 +118,6 @@ export class Slices {
 }
 
 function recordFrom(bytes: Buffer, start: number, offset: number, header: Buffer): ReadRecord | null {
-  for (let position = start; ;) {
-    const head = recordHeadAt(bytes, position, header)
-    if (head === null || head.offset > offset) return null
-    if (head.offset === offset) return recordAtPosition(bytes, position, header)
-    position = head.end
-  }
+  const position = positionOfRecord(bytes, start, offset, header)
+  return position < 0 ? null : recordAtPosition(bytes, position, header)
 }

@@ -36,8 +36,9 @@ export function eraOf({ eras }: Counters): string {
   return eras.at(-1)![0]
 }
 
+/** V8 keeps a text that was concatenated as its parts, and then makes the JSON of the whole status on a path that takes twice as long. */
 export function runOf(counters: Counters, turn: number): string {
-  return `${eraOf(counters)}.${turn}`
+  return [eraOf(counters), turn].join('.')
 }
 
 /** True if this log has made the run. Then its job is gone or has a newer one, unless the status still names it. */

@@ -16,6 +16,8 @@ export const HISTORY_MS_MIN = 60_000
 
 const AT_ONCE = 2_000
 const ROWS_MIN = 16
+/** A job may have reached its age just after the last look. */
+const MARGIN_MS = 1_000
 const EVICTIONS_SHOWN_MS = 3_600_000
 /** Completed jobs give way by so many rows at least, or each send on a full node would wait for a write of its own. */
 const COMPLETED_EVICTED_MIN = 2_000
@@ -59,6 +61,18 @@ export class JobHistory {
   async expire(): Promise<boolean> {
     const failed = (await this.#expireDead()) + (await this.#expireCancelled())
     return failed + (await this.#expire('completed')) >= AT_ONCE
+  }
+
+  /** Resolves with the time at which the next finished job reaches an age that matters. */
+  async nextExpiry(): Promise<number> {
+    const { table, schedule, rules } = this.#store
+    const { kept } = await this.#store.counters()
+    const ages = [HISTORY_MS_MIN, rules.history.ms, this.deadMs, kept?.completed?.ms ?? 0]
+    const reaches = (list: Trim['list'], ms: number): number => {
+      const older = table.countUpTo(list, schedule.now - ms - MARGIN_MS)
+      return (table.slice(list, older, older + 1)[0]?.sortKey ?? Number.POSITIVE_INFINITY) + ms
+    }
+    return Math.min(...ages.flatMap(ms => [reaches('completed', ms), reaches('failed', ms)]))
   }
 
   async #expire(list: Trim['list']): Promise<number> {

@@ -125,6 +125,7 @@ export class Transaction extends Reader {
   #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
   readonly #estimated: object[] = []
   #measured = 0
+  readonly #measuredJson = new Map<object, string>()
   readonly #bytesMax: number
 
   constructor(store: Store, counters: Counters) {
@@ -157,7 +158,9 @@ export class Transaction extends Reader {
     if (this.#bytes <= bytes) return false
     for (; this.#measured < this.#estimated.length; this.#measured++) {
       const value = this.#estimated[this.#measured]!
-      this.#bytes += Buffer.byteLength(JSON.stringify(value)) - jsonBytesAtMost(value)
+      const json = JSON.stringify(value)
+      this.#measuredJson.set(value, json)
+      this.#bytes += Buffer.byteLength(json) - jsonBytesAtMost(value)
     }
     return this.#bytes > bytes
   }
@@ -451,7 +454,7 @@ export class Transaction extends Reader {
       const status = changed && placedAt(changed, base)
       const row = status && {
         value: status,
-        json: JSON.stringify(status),
+        json: this.#measuredJson.get(status) ?? JSON.stringify(status),
         placing: placingOfJob(status, Boolean(status.fields?.[NEXT_RUN])),
       }
       write(rowNameOf('status', id), hashOf('status', id), row, true)

@@ -13,6 +13,8 @@ import type { Store } from './store.ts'
 import { EVENTS_MS } from './transaction.ts'
 
 const UPKEEP_MS = 1_000
+/** For what has no time of its own, and since timers do not follow when the date is set. */
+const IDLE_UPKEEP_MS = 30_000
 const AT_ONCE = 2_000
 /** The sort key of their rows is the time at which they end. */
 const EXPIRING = ['notes', 'keyHolds', 'keyRates'] as const
@@ -35,7 +37,17 @@ export async function keepUp(store: Store, history: JobHistory): Promise<number>
   }
   store.keys.dropIfUnused()
   if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
-  return UPKEEP_MS
+  const untilDueMs = Math.min(nextExpiryOf(store), await history.nextExpiry()) - store.schedule.now
+  return needsSnapshot(store) ? UPKEEP_MS : Math.max(UPKEEP_MS, Math.min(IDLE_UPKEEP_MS, untilDueMs))
+}
+
+function nextExpiryOf({ table, schedule }: Store): number {
+  const events = table.first('events')
+  return Math.min(
+    schedule.markers.firstDue,
+    events === undefined ? Number.POSITIVE_INFINITY : timeOf(events.turn) + EVENTS_MS,
+    ...EXPIRING.map(list => table.first(list)?.sortKey ?? Number.POSITIVE_INFINITY),
+  )
 }
 
 /** Deletes the notes, events, holds and rates that have expired. Resolves with whether there is more of that. */

@@ -37,7 +37,7 @@ export type DispatchParts = SubscriptionParts & {
   readonly times: () => JobTimes
 }
 
-/** `wakes`: the node at which the worker waits; -1: none. `left`: only a worker at this node has it, and waits here for a second at most. */
+/** `wakes`: the node at which the worker waits; -1: none. `left`: only a worker at this node has it, and waits here. */
 export type Taking = Omit<RequestIn<typeof takeJobs>, 'topicId'> & { readonly left?: EndSignal }
 
 /** Hands the jobs of a queue to its workers, and ends their locks. */
@@ -126,18 +126,29 @@ export class Dispatch {
   async #takeOnce({ take, call, waitMs, left }: Taking, waits: boolean): Promise<Taken | 'isOver'> {
     const store = this.#store
     const { asker, served } = this.#newRequest({ take, call }, waits)
+    const { version } = store.broker.clusterView.image
     const dismiss = (): void => this.#assigner.dismiss(asker)
     await store.writeMany(transaction => this.#add(transaction, asker), true)
     const answer = (): Promise<Taken | 'isOver'> => served.then(taken => (asker.isOver ? 'isOver' : taken))
     if (!waits) return answer()
-    const timer = store.broker.timeouts.timer(left!.aborted ? 0 : Math.min(waitMs, LOOK_MS), dismiss)
+    const receiver = this.#parts.receiver()
+    const timer = store.broker.timeouts.timer(left!.aborted || receiver.isStopped ? 0 : waitMs, dismiss)
+    const unwatch = receiver.watch(() => (receiver.isStopped || !this.#isIdleSince(version)) && dismiss())
     left!.addEventListener('abort', dismiss)
     try {
       return await answer()
     } finally {
       timer.cancel()
+      unwatch()
       left!.removeEventListener('abort', dismiss)
     }
+  }
+
+  /** False: a worker that waits has to ask anew. Its rights may have changed, this node may be cut off, or a limit may have ended. */
+  #isIdleSince(metadataVersion: number): boolean {
+    const { broker, table, isCommitting } = this.#store
+    const { image, lacksController } = broker.clusterView
+    return image.version === metadataVersion && !lacksController && isCommitting && countRunnable(table) === 0
   }
 
   /** Has this transaction lock jobs, or the next one if it is full. The caller waits for their commit. */

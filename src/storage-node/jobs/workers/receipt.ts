@@ -61,7 +61,7 @@ const TRACKED = /^([^~]*)~([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/
 
 /** The receipt of a job also leads to its status. That counts only if it names the same record and lock. */
 export function withIdHash(receipt: string, [high, low]: IdHash): string {
-  return `${receipt}~${base36(high)}.${base36(low)}`
+  return [receipt, '~', base36(high), '.', base36(low)].join('')
 }
 
 /** Null: an older release has given it for a record, or it is cut short. */

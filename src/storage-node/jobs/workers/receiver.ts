@@ -17,6 +17,8 @@ export class Receiver {
   readonly #waitClock: Pick<Clock, 'monotonic' | 'timer'>
   /** By queue. */
   readonly #lines = new Map<string, WaitingLine>()
+  readonly #watchers = new Set<() => void>()
+  #isWatching = false
   #isStopped = false
 
   constructor(broker: Broker) {
@@ -42,6 +44,23 @@ export class Receiver {
   stop(): void {
     this.#isStopped = true
     for (const line of this.#lines.values()) line.wake()
+    for (const watcher of this.#watchers) watcher()
+  }
+
+  /** Calls back once a second, until the returned function is called. All share one timer, or a thousand idle queues would keep the node awake. */
+  watch(watcher: () => void): () => void {
+    this.#watchers.add(watcher)
+    if (!this.#isWatching) this.#watchLater()
+    return () => void this.#watchers.delete(watcher)
+  }
+
+  #watchLater(): void {
+    this.#isWatching = this.#watchers.size > 0 && !this.#isStopped
+    if (!this.#isWatching) return
+    this.#broker.timeouts.timer(POLL_MS, () => {
+      for (const watcher of this.#watchers) watcher()
+      this.#watchLater()
+    })
   }
 
   get isStopped(): boolean {

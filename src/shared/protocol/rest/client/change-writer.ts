@@ -4,7 +4,7 @@ import { SEPARATOR } from '../raw-values.ts'
 import type { RestRequest } from '../request.ts'
 import { requestOf } from '../request.ts'
 import * as routes from '../routes.ts'
-import { STATUS_LIMITS } from '../status-limits.ts'
+import { CHANGES_BYTES_MAX, STATUS_LIMITS } from '../status-limits.ts'
 import { RequestFailed } from './request-failed.ts'
 import type { Failover, WriteOutcome } from './ticket-writer.ts'
 
@@ -64,8 +64,8 @@ export class ChangeWriter {
 
 /** How the JSON of an add ends whose value follows it. */
 const NO_VALUE = '""}}'
-/** A longer value fits no frame of a stream. */
-const RAW_LENGTH_MAX = 64 * 1024
+/** Even if each of its characters has to be escaped, such a value fits a request. */
+const RAW_LENGTH_MAX = CHANGES_BYTES_MAX / 8
 
 /** Returns the line for a job whose value is not escaped, but follows its JSON. Null: the value has to stand in the JSON. */
 export function addLine({ value, ...job }: ChangeOf<'add'>): string | null {
