@@ -55,6 +55,8 @@ export function addServerCommands(program: Command): void {
     const { saveMemoryNearLimit } = await import('./storage/memory-limit.ts')
     const { defaultMemoryBytes } = await import('./storage/memory-budgets.ts')
     saveMemoryNearLimit(nodeWorld.clock, options.memoryBytes ?? defaultMemoryBytes())
+    const { collectBuffersYoung } = await import('./storage/dead-buffers.ts')
+    collectBuffersYoung(nodeWorld.clock)
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
   })
 

@@ -1,7 +1,7 @@
 // JSON with integers of any size.
 
-/** A double keeps 15 digits. */
-const MANY_DIGITS = /\d{16,}/g
+/** A double keeps 15 digits. V8 skips through a text only if they are written out, and not counted by `{16,}`. */
+const MANY_DIGITS = new RegExp(`${'\\d'.repeat(16)}+`, 'g')
 const LONG_INTEGER = /^-?\d{16,}$/
 
 type Replacer = (this: object, key: string, value: unknown) => unknown
