@@ -28,6 +28,8 @@ export interface AsyncFile {
   size(): Promise<number>
   /** Bytes read; fewer than asked only at the end of the file. */
   read(target: Buffer, position: number): Promise<number>
+  /** Returns whether it could fill `target` at once. Left out where the platform cannot tell. */
+  readIfCached?(target: Buffer, position: number): boolean
   /** Not durable before the next {@link sync}. Several buffers are written one behind the other. */
   write(bytes: Buffer | readonly Buffer[], position: number): Promise<void>
   /** These bytes, and maybe no others, are on the device when the promise resolves. They must not change before that. */

@@ -1,6 +1,7 @@
 import { Loan } from '../../../shared/base/memory-pool.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { Session, SessionAnswer } from '../../../shared/io/session.ts'
+import { membersOf } from '../../../shared/metadata/replication.ts'
 import { fetch, fetched } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
@@ -145,14 +146,37 @@ export class ReplicaSession {
   /**
    * Reads the partitions that have something new, each in its turn, until the answer is full. A partition that was answered is not answered again
    * until it is named again.
+   *
+   * An overloaded leader takes one full answer of records in each round trip, so with equal turns a follower would gain on no partition.
+   * Half of each answer therefore goes to those outside the ISR, always in the same order. They join one after the other.
    */
   async #read(bytesMax: number, loan: Loan): Promise<Found[]> {
+    const behind =
+      this.#ready.size > 1
+        ? this.#ready
+            .values()
+            .filter(one => this.#catchesUp(one))
+            .toArray()
+        : []
+    const first =
+      behind.length === 0 ? [] : await this.#readEach(behind.sort(byPartition), bytesMax / 2, loan)
+    const left = first.reduce((bytes, { partition }) => bytes - bytesOf(partition), bytesMax)
+    return [...first, ...(await this.#readEach(this.#ready, left, loan))]
+  }
+
+  #catchesUp(position: Position): boolean {
+    const { replicas, isr } = position.held!.replica.partition
+    const { follower, limit } = this.#parts
+    return !membersOf(replicas, isr).includes(follower.brokerId) && !(limit.isSet && this.#isMoved(position))
+  }
+
+  async #readEach(positions: Iterable<Position>, bytesMax: number, loan: Loan): Promise<Found[]> {
     const found: Found[] = []
-    let left = bytesMax
-    for (const position of this.#ready) {
+    let left = Math.ceil(bytesMax)
+    for (const position of positions) {
       if (left <= 0) break
-      this.#ready.delete(position)
-      if (this.#isHeldUp(position)) continue
+      // Another request may have answered or replaced it meanwhile.
+      if (!this.#ready.delete(position) || this.#isHeldUp(position)) continue
 
       const { end } = position.held!
       const allowed = Math.min(left, position.wanted.partitionMaxBytes)
@@ -211,6 +235,10 @@ class Position implements Follower {
     this.wanted = wanted
     this.hasMore = hasMore
   }
+}
+
+function byPartition(a: Position, b: Position): number {
+  return a.topicId === b.topicId ? a.wanted.partition - b.wanted.partition : a.topicId < b.topicId ? -1 : 1
 }
 
 type Found = { readonly topicId: string; readonly partition: typeof fetched }

@@ -70,7 +70,8 @@ export class SegmentReader {
   bytesAt(segment: Segment, position: number, length: number): Promise<Buffer | null> {
     return this.#reading(segment, async file => {
       const bytes = Buffer.allocUnsafeSlow(length)
-      return (await file.read(bytes, position)) === length ? bytes : null
+      const isWhole = file.readIfCached?.(bytes, position) || (await file.read(bytes, position)) === length
+      return isWhole ? bytes : null
     })
   }
 

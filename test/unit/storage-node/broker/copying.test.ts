@@ -305,6 +305,34 @@ test('a follower outside the ISR catches up while the leader takes one full answ
   assert.ok(lag <= 2, `it has stayed ${lag} batches behind`)
 })
 
+test('a follower of many overloaded partitions catches up on one after the other, and starves none', async () => {
+  await using brokers = new Brokers()
+  const all = [0, 1, 2, 3, 4, 5, 6, 7]
+  brokers.limits = { fetchPartitionBytes: LARGE.length, fetchBytes: all.length * LARGE.length }
+  brokers.createTopic('t', all.length)
+  await brokers.start(1)
+  brokers.setStatus(2, 'OFFLINE')
+  for (const partition of all) await written(brokers, 30, partition)
+  const endsAt = (id: number) => all.map(partition => brokers.held(id, 't', partition).end)
+  let [rounds, lag] = [0, 30]
+  let copiedEnds: number[] = []
+  brokers.answering = async () => {
+    if (rounds === 30) return
+    rounds += 1
+    copiedEnds = endsAt(2)
+    lag = Math.min(lag, endsAt(1)[0]! - copiedEnds[0]!)
+    for (const partition of all) await written(brokers, 1, partition)
+  }
+  await brokers.start(2)
+  brokers.setStatus(2, 'ONLINE')
+  await until(
+    () => 'thirty answers have come',
+    () => rounds === 30,
+  )
+  assert.ok(lag <= 2, `it has stayed ${lag} batches behind`)
+  assert.ok(Math.min(...copiedEnds) >= 4, `${copiedEnds}`)
+})
+
 test('a follower whose large answer has timed out asks for the usual size, and then for more again', async () => {
   await using brokers = new Brokers()
   brokers.limits = { fetchPartitionBytes: LARGE.length }
