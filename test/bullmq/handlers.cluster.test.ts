@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { after, afterEach, before, type TestContext, test } from 'node:test'
 import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { ChangeWriter } from '../../src/shared/protocol/rest/client/change-writer.ts'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
@@ -148,6 +149,18 @@ test('a progress for each of many rows replaces those that wait, so the last one
     [(await queue.getJob(id)).progress, (await queue.getJobLogs(id)).logs, errors],
     [30_000, ['begun'], []],
   )
+})
+
+test('a flood of updateData sends few of its values, and the last one is stored', async t => {
+  const name = newName()
+  const queue = app.queue(name)
+  const { id } = await queue.add('a', {})
+  const job = await next(byHand(name))
+  const writes = t.mock.method(ChangeWriter.prototype, 'write')
+  await Promise.all(Array.from({ length: 20_000 }, (_, row) => job.updateData({ row })))
+  const sent = writes.mock.calls.flatMap(call => call.arguments[0]).length
+  assert.ok(sent <= 2_000, `${sent} changes were sent`)
+  assert.deepEqual((await queue.getJob(id)).data, { row: 19_999 })
 })
 
 test('a job can fail whatever its options and its backoff are, and its event has the reason that it has', async () => {

@@ -90,6 +90,28 @@ test('events without a key do not hold up the keys of a fair queue', async () =>
   assert.partialDeepStrictEqual(await queue.counts(), { available: 0, unread: 0 })
 })
 
+test('events without a key share their spans, although their topic has just grown', async () => {
+  const queue = await create('widened', { fair: true, order: 'key', partitions: 1 })
+  const admin = clientOf(scene.cluster.brokers).admin()
+  await admin.createPartitions({ topicPartitions: [{ topic: 'widened', count: 3 }] })
+  await until(
+    'three partitions',
+    async () => (await admin.fetchTopicOffsets('widened').catch(() => [])).length === 3,
+  )
+  const first = Date.now()
+  const events = numbers(3_000).map(i => ({ value: `${i}`, partition: i % 3, timestamp: first + i }))
+  await scene.cluster.produce('widened', ...events)
+  await until('they are parked', async () => {
+    const { subscription } = JSON.parse((await dmq('queue', 'describe', 'widened', '--json')).out)
+    return subscription?.parked >= 1_900
+  })
+  await admin.disconnect()
+  const keys = (await scene.cluster.records('widened.scheduled')).map(({ key }) => key)
+  const spans = new Set(keys.filter(key => key?.includes('\0dmq-tracked:G')))
+  assert.ok(spans.size > 0 && spans.size <= 30, `${spans.size} rows of spans`)
+  await queue.purge()
+})
+
 test('a send waits for the parked events of its key, and for no others', async () => {
   const queue = await create('sent', { order: 'key' })
   await queue.setKey('other', { isPaused: true })

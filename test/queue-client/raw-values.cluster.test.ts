@@ -1,11 +1,12 @@
-// On a stream, the data of jobs follows the JSON as bytes. Whatever way a job takes, its worker must get the same data.
+// The data of jobs follows the JSON as bytes. Whatever way a job takes, its worker must get the same data.
 
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, afterEach, before, test } from 'node:test'
 import { CallStream } from '../../src/clients/queue-library/call-stream.ts'
 import { CALL_BYTES_MAX } from '../../src/shared/protocol/rest/call-frames.ts'
 import { addLine } from '../../src/shared/protocol/rest/client/change-writer.ts'
-import { RAW_VALUES_HEADER } from '../../src/shared/protocol/rest/raw-values.ts'
+import { RAW_VALUES_HEADER, RAW_VALUES_TYPE } from '../../src/shared/protocol/rest/raw-values.ts'
 import { RawContent } from '../../src/shared/protocol/rest/record-line.ts'
 import { until } from '../harness/until.ts'
 import { RawStream } from './raw-stream.ts'
@@ -55,6 +56,45 @@ test('raw values: a call with more or fewer of them than jobs is refused, and ad
     )
   }
   assert.deepEqual(await scene.valuesIn(queue), [])
+})
+
+test('raw values: a plain request may have them too, but only for jobs', async () => {
+  const queue = await scene.newQueue()
+  const post = async (route: string, body: object, values: string) => {
+    const url = `${scene.cluster.urls[0]}/api/v1/storage/queues/${queue}/${route}`
+    const headers = { 'content-type': RAW_VALUES_TYPE }
+    return (await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) + values })).status
+  }
+  assert.equal(await post('tracked/change', { changes: addsOf('', '2') }, '\0"ä"\0'), 200)
+  assert.equal(await post('tracked/change', { changes: addsOf('', '') }, '\0a'), 400)
+  assert.equal(await post('tracked/change', { changes: 'none' }, '\0a'), 400)
+  assert.equal(await post('tracked/read', {}, '\0a'), 400)
+  assert.deepEqual(await scene.valuesIn(queue), ['ä', 2])
+})
+
+test('raw values: a job too large for a frame goes unescaped, and as JSON once that was refused', async t => {
+  const queue = scene.connect().queue(await scene.newQueue())
+  const calls = t.mock.method(CallStream.prototype, 'call')
+  await until('a call takes the stream', () => queue.send(0).then(() => calls.mock.callCount() > 0))
+  await queue.purge()
+  const types: unknown[] = []
+  let isRefused = false
+  const note = ({ request }: any) => {
+    if (!request.path.endsWith('/tracked/change')) return
+    types.push(request.getHeader('content-type'))
+    if (isRefused && types.at(-1) === RAW_VALUES_TYPE)
+      request.setHeader('content-type', 'application/unknown')
+  }
+  subscribe('http.client.request.created', note)
+  t.after(() => unsubscribe('http.client.request.created', note))
+
+  const sent = ['"', 'ä', '\\'].map(character => character.repeat(CALL_BYTES_MAX))
+  for (const value of sent) {
+    await queue.send(value)
+    isRefused = true
+  }
+  assert.deepEqual(types, [RAW_VALUES_TYPE, RAW_VALUES_TYPE, 'application/json', 'application/json'])
+  assert.deepEqual(await scene.valuesIn(queue.name), sent)
 })
 
 test('raw values: a sender leaves a value with a zero byte in the JSON', () => {

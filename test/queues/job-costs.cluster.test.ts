@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { promiseHooks } from 'node:v8'
+import { OpenFiles } from '../../src/storage-node/records/segments/open-files.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { queueWithLeaderIn } from './leader-scene.ts'
 
@@ -44,6 +45,72 @@ describe('the cost of jobs', () => {
     await queue.until({ a: 'completed' })
     const { bytes } = queue.leader().store.schedule.held
     assert.ok(bytes > 200_000 && bytes < 215_000, `${bytes}`)
+  })
+
+  test('a job of 100 bytes among 64 writes at most 1,400 bytes of log, from its add to its removal', async () => {
+    const queue = await queueWithLeaderIn(shared.scene, 'small')
+    await queue.read({})
+    const { held } = queue.leader().store.schedule
+    const counts: number[] = []
+    for (let round = 0; round < 5; round++) {
+      const before = held.bytes
+      await queue.change(Array.from({ length: 64 }, () => ({ add: { value: 'x'.repeat(100), ...GONE } })))
+      const [{ taken }] = await queue.change([takeOf(64, `${round}`)])
+      await queue.change(endsOf(taken.jobs))
+      counts.push((held.bytes - before) / 64)
+    }
+    assert.ok(Math.min(...counts) <= 1_400, `${counts}`)
+  })
+
+  test('a lookup in a backlog beyond the caches reads two slices, once each batch has been read', async t => {
+    const queue = await queueWithLeaderIn(shared.scene, 'lookups')
+    const ids = Array.from({ length: 24_000 }, (_, i) => `job-${i}`)
+    for (let first = 0; first < ids.length; first += 200)
+      await queue.change(ids.slice(first, first + 200).map(id => ({ add: { id, value: VALUE } })))
+    let bytes = 0
+    const { use } = OpenFiles.prototype
+    t.mock.method(OpenFiles.prototype, 'use', function (this: OpenFiles, path: string, work: any) {
+      const read = (file: any, target: Buffer, position: number) => {
+        bytes += target.length
+        return file.read(target, position)
+      }
+      return use.call(this, path, file => work({ size: () => file.size(), read: read.bind(null, file) }))
+    })
+    const counts: number[] = []
+    for (let round = 0; round < 4; round++) {
+      const wanted = Array.from({ length: 240 }, (_, i) => ids[((i * 77) % 240) * 100 + 25 * round]!)
+      bytes = 0
+      for (const id of wanted)
+        assert.equal((await queue.read({ ids: [id], withData: true })).jobs[0]?.data?.value, VALUE)
+      counts.push(bytes / wanted.length)
+    }
+    assert.ok(Math.min(...counts) > 0 && Math.min(...counts) <= 2 * 8_192, `${counts}`)
+  })
+
+  test('an idle queue with a waiting worker begins no transaction, and its upkeep rests', async t => {
+    const { scene } = shared
+    const queue = await queueWithLeaderIn(scene, 'idle')
+    await queue.add('kept')
+    await scene.accept('idle', await scene.take('idle', 1))
+    await scene.advance(2_000)
+    const receiving = scene.receive('idle', { waitMs: 30_000 })
+    await queue.untilWaiting(1)
+    const { store, history } = queue.leader()
+    const [writes, upkeeps] = [t.mock.method(store, 'writeMany'), t.mock.method(history, 'expire')]
+
+    const { promise, resolve } = Promise.withResolvers<void>()
+    let seconds = 0
+    t.after(scene.cluster.nodes.running[0]!.jobs.receiver.watch(() => ++seconds === 4 && resolve()))
+    await promise
+    for (let second = 0; second < 15; second++) await scene.advance(1_000)
+    // One of each is allowed for a change of the metadata, and for the end of the rest.
+    assert.ok(writes.mock.callCount() <= 1, `${writes.mock.callCount()} transactions`)
+    assert.ok(upkeeps.mock.callCount() <= 1, `${upkeeps.mock.callCount()} upkeeps`)
+    await queue.add('next')
+    assert.deepEqual(
+      (await receiving).map(({ value }) => value),
+      ['next'],
+    )
   })
 
   test('a flow of ten in one queue, among six, takes at most 90 records', async () => {
