@@ -47,7 +47,7 @@ describe('the cost of jobs', () => {
     assert.ok(bytes > 200_000 && bytes < 215_000, `${bytes}`)
   })
 
-  test('a job of 100 bytes among 64 writes at most 1,400 bytes of log, from its add to its removal', async () => {
+  test('a job of 100 bytes among 64 writes at most 1,200 bytes of log, from its add to its removal', async () => {
     const queue = await queueWithLeaderIn(shared.scene, 'small')
     await queue.read({})
     const { held } = queue.leader().store.schedule
@@ -59,7 +59,7 @@ describe('the cost of jobs', () => {
       await queue.change(endsOf(taken.jobs))
       counts.push((held.bytes - before) / 64)
     }
-    assert.ok(Math.min(...counts) <= 1_400, `${counts}`)
+    assert.ok(Math.min(...counts) <= 1_200, `${counts}`)
   })
 
   test('a lookup in a backlog beyond the caches reads two slices, once each batch has been read', async t => {
