@@ -11,6 +11,7 @@ import {
 } from '../../../shared/protocol/rest/request.ts'
 import type { AnswerOf, QueryOf, Route } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { isGiven } from '../text/given.ts'
 
 /** The node serves the console beside its API, whatever prefix a proxy puts before both. */
 export const ROOT = new URL('..', location.href.split('#')[0])
@@ -139,10 +140,7 @@ export function typedRequest<R extends Route>(
   route: R,
   { query, ...parts }: Omit<Parts<R>, 'query'> & { readonly query: AsTyped<QueryOf<R>> },
 ): RestRequest<R> {
-  const given = Object.entries(query).filter(
-    // The empty key is a key.
-    ([name, value]) => value != null && (value !== '' || name === 'key') && value !== false,
-  )
+  const given = Object.entries(query).filter(isGiven)
   return requestOf(
     route,
     ...([{ ...parts, query: Object.fromEntries(given) }] as unknown as PartsArgument<R>),

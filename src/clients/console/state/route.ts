@@ -1,3 +1,4 @@
+import { isGiven } from '../text/given.ts'
 import { Store, useStore } from './store.ts'
 
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>
@@ -32,11 +33,8 @@ function decoded(segment: string): string {
   }
 }
 
-/** Leaves out what is empty, but for a key: the empty one is a key like any other. */
 export function queryText(query: Query): string {
-  const given = Object.entries(query).filter(
-    ([name, value]) => value != null && value !== false && (value !== '' || name === 'key'),
-  )
+  const given = Object.entries(query).filter(isGiven)
   const text = `${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`
   // Times stay readable, and a list of offsets stays short.
   return text === '' ? '' : `?${text.replaceAll('%3A', ':').replaceAll('%2C', ',')}`

@@ -10,6 +10,7 @@ import {
 import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
 import type { PhaseCounts } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { go, hrefWith, useQuery } from '../../../state/route.ts'
+import { isGiven } from '../../../text/given.ts'
 import { count } from '../../../text/numbers.ts'
 
 /** Which jobs the tab shows. `filter` undefined: all of these states. */
@@ -22,9 +23,7 @@ export type Matches = {
 export function useMatches(): Matches {
   const { state: asked, search, where, jobName, key, reason: reasonGroup } = useQuery()
   const state = STATE_FILTERS.find(one => one === asked) ?? 'all'
-  const given = Object.entries({ search, where, jobName, key, reasonGroup }).filter(
-    ([name, text]) => text || (name === 'key' && text === ''),
-  )
+  const given = Object.entries({ search, where, jobName, key, reasonGroup }).filter(isGiven)
   return { state, phases: PHASES_OF[state], filter: given.length > 0 ? Object.fromEntries(given) : undefined }
 }
 

@@ -47,7 +47,6 @@ export function titleOf(found: FoundJob): string {
   return found.id ?? (addressOf(found).job || 'not shown')
 }
 
-/** Returns the address of a key's page. Empty values are left out of addresses, and the empty key is a key. */
 export function keyHref(queue: string, key: string): string {
   return href(['queues', queue, 'keys'], { key })
 }
