@@ -2,6 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import { type AddressInfo, connect } from 'node:net'
+import { pipeline } from 'node:stream'
 import { after, afterEach, before, test } from 'node:test'
 import { CallStream } from '../../src/clients/queue-library/call-stream.ts'
 import { CALL_BYTES_MAX } from '../../src/shared/protocol/rest/call-frames.ts'
@@ -68,6 +72,7 @@ test('raw values: a plain request may have them too, but only for jobs', async (
   assert.equal(await post('tracked/change', { changes: addsOf('', '2') }, '\0"ä"\0'), 200)
   assert.equal(await post('tracked/change', { changes: addsOf('', '') }, '\0a'), 400)
   assert.equal(await post('tracked/change', { changes: 'none' }, '\0a'), 400)
+  assert.equal(await post('tracked/change', { changes: addsOf('') }, `\0${'\x01'.repeat(4_000_000)}`), 413)
   assert.equal(await post('tracked/read', {}, '\0a'), 400)
   assert.deepEqual(await scene.valuesIn(queue), ['ä', 2])
 })
@@ -96,6 +101,39 @@ test('raw values: a job too large for a frame goes unescaped, and as JSON once t
   assert.deepEqual(types, [RAW_VALUES_TYPE, RAW_VALUES_TYPE, 'application/json', 'application/json'])
   assert.deepEqual(await scene.valuesIn(queue.name), sent)
 })
+
+for (const fate of [400, 403, 'reset'] as const)
+  test(`raw values: behind a proxy that passes streams, and answers other types than JSON with ${fate}, large jobs go as JSON`, async t => {
+    const node = new URL(scene.cluster.urls[0]!)
+    const proxy = createServer((asked, reply) => {
+      const { url: path, method, headers } = asked
+      if (headers['content-type'] === RAW_VALUES_TYPE)
+        return void (fate === 'reset'
+          ? reply.destroy()
+          : asked.resume().on('end', () => reply.writeHead(fate).end()))
+      asked.pipe(
+        request(node, { path, method, headers }, answer =>
+          answer.pipe(reply.writeHead(answer.statusCode!, answer.headers)),
+        ),
+      )
+    })
+    proxy.on('upgrade', ({ url, headers }, socket) => {
+      const onward = connect(Number(node.port), node.hostname)
+      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+      onward.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`)
+      pipeline(socket, onward, socket, () => {})
+    })
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    t.after(() => proxy.close().closeAllConnections())
+    const urls = [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`]
+    const queue = scene.connect({ urls }).queue(await scene.newQueue())
+    const calls = t.mock.method(CallStream.prototype, 'call')
+    await until('a call takes the stream', () => queue.send(0).then(() => calls.mock.callCount() > 0))
+    await queue.purge()
+    const value = '"'.repeat(CALL_BYTES_MAX)
+    await queue.send(value)
+    assert.deepEqual(await scene.valuesIn(queue.name), [value])
+  })
 
 test('raw values: a sender leaves a value with a zero byte in the JSON', () => {
   assert.deepEqual([addLine({ value: 'ab' }), addLine({ value: 'a\0b' })], ['{"add":{"value":""}}\0ab', null])

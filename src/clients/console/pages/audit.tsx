@@ -23,14 +23,17 @@ const COLUMNS: readonly Column<AuditEvent>[] = [
   { title: 'Time', cell: ({ time }) => <Time at={Date.parse(time)} /> },
   {
     title: 'Who',
-    is: 'wrap',
+    is: 'wrap who',
     cell: ({ principal, node, type }) => printable(principal ?? (type === 'loginFailed' ? 'somebody' : node)),
   },
   { title: 'From', is: 'wide', cell: ({ address }) => address ?? '' },
   {
     title: 'Login',
     is: 'wide',
-    cell: ({ mechanism, credential }) => [mechanism, credential?.slice(0, 20)].filter(Boolean).join(', '),
+    cell: ({ mechanism, credential }) =>
+      [!credential?.startsWith(`${mechanism} `) && mechanism, credential?.slice(0, 20)]
+        .filter(Boolean)
+        .join(', '),
   },
   { title: 'What', is: 'wrap most', cell: event => <What {...event} /> },
 ]

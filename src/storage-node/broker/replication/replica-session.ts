@@ -161,7 +161,8 @@ export class ReplicaSession {
     const first =
       behind.length === 0 ? [] : await this.#readEach(behind.sort(byPartition), bytesMax / 2, loan)
     const left = first.reduce((bytes, { partition }) => bytes - bytesOf(partition), bytesMax)
-    return [...first, ...(await this.#readEach(this.#ready, left, loan))]
+    // One batch may be larger than the whole answer.
+    return [...first, ...(await this.#readEach(this.#ready, Math.max(left, bytesMax / 2), loan))]
   }
 
   #catchesUp(position: Position): boolean {

@@ -9,8 +9,9 @@ export class IdleWorkers {
   /** By name: when its wait ends. */
   readonly #waitEnds = new BoundedMap<string, number>(WORKERS_MAX)
 
+  /** Several requests may have one name. */
   waits(worker: string, until: number): void {
-    this.#waitEnds.setNewest(worker, until)
+    this.#waitEnds.setNewest(worker, Math.max(until, this.#waitEnds.get(worker) ?? 0))
   }
 
   left(worker: string): void {

@@ -333,6 +333,33 @@ test('a follower of many overloaded partitions catches up on one after the other
   assert.ok(Math.min(...copiedEnds) >= 4, `${copiedEnds}`)
 })
 
+test('a partition that catches up with batches larger than an answer holds up none that is in sync', async () => {
+  await using brokers = new Brokers()
+  brokers.limits = { fetchPartitionBytes: 100, fetchBytes: LARGE.length - 1 }
+  brokers.createTopic('t', 2)
+  await brokers.start(1)
+  brokers.setStatus(2, 'OFFLINE')
+  await written(brokers, 100, 1)
+  let [writtenAt, copiedAt] = [-1, -1]
+  brokers.answering = async () => {
+    const behindAt = brokers.held(2, 't', 1).end
+    if (copiedAt < 0 && brokers.held(2).end > 0) copiedAt = behindAt
+    if (writtenAt >= 0 || brokers.held(1).replica.partition.isr !== 0b11) return
+    writtenAt = behindAt
+    await written(brokers, 1)
+  }
+  await brokers.start(2)
+  brokers.setStatus(2, 'ONLINE')
+  await until(
+    () => 'the record is copied',
+    () => copiedAt >= 0,
+  )
+  assert.ok(
+    copiedAt - writtenAt < 10,
+    `it has waited for the batches ${writtenAt} to ${copiedAt} of the other`,
+  )
+})
+
 test('a follower whose large answer has timed out asks for the usual size, and then for more again', async () => {
   await using brokers = new Brokers()
   brokers.limits = { fetchPartitionBytes: LARGE.length }

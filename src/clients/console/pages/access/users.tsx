@@ -41,7 +41,13 @@ export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: bo
         isDisabled ? (
           <Mark look="AT_RISK">disabled</Mark>
         ) : (
-          `${mechanisms.join(', ') || 'certificate or issuer'}${isRotating ? ', with two secrets' : ''}`
+          <>
+            <span class="wide">
+              {mechanisms.join(', ') || 'certificate or issuer'}
+              {isRotating && ', with '}
+            </span>
+            {isRotating && 'two secrets'}
+          </>
         ),
     },
     { title: 'Created', is: 'number wide', cell: ({ createdAt }) => <Time at={createdAt} ago /> },
