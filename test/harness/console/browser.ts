@@ -182,7 +182,7 @@ export class Visit {
     if (PICTURES === undefined) return
     const { page } = this
     const title = (await page.locator('dialog[open] h2').allInnerTexts()).at(-1) ?? new URL(page.url()).hash
-    const name = title.replaceAll(/\W+/g, '-').slice(0, 40)
+    const name = `${title.replaceAll(/\W+/g, '-').slice(0, 40)}-${Date.now()}`
     const before = page.viewportSize()!
     for (const width of [1_280, 360]) {
       await page.setViewportSize({ width, height: 800 })
