@@ -40,13 +40,12 @@ export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: bo
       cell: ({ mechanisms, isDisabled, isRotating }) =>
         isDisabled ? (
           <Mark look="AT_RISK">disabled</Mark>
+        ) : mechanisms.length === 0 ? (
+          'certificate or issuer'
         ) : (
           <>
-            <span class="wide">
-              {mechanisms.join(', ') || 'certificate or issuer'}
-              {isRotating && ', with '}
-            </span>
-            {isRotating && 'two secrets'}
+            {isRotating ? 'two secrets' : 'a secret'}
+            <span class="wide">: {mechanisms.join(', ')}</span>
           </>
         ),
     },
