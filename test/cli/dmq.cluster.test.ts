@@ -326,9 +326,9 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
   assert.equal(refused.code, 1)
   assert.match(refused.err, /ports? .* in use by another process/)
   taken.close()
-  const twice = await run(...args, '--metadata-port', String(storagePort))
+  const twice = await run(...args, '--metadata-port', String(kafkaPort))
   assert.equal(twice.code, 1)
-  assert.match(twice.err, new RegExp(`port ${storagePort} would be used twice`))
+  assert.match(twice.err, new RegExp(`port ${kafkaPort} would be used twice`))
 
   const url = `http://localhost:${port}`
   const file = join(folder, 'mirror.db')
