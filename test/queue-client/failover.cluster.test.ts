@@ -77,11 +77,15 @@ test('failover: a node that does not know the cluster yet says so, and not that 
   node.start()
   await answers(node, '/health/live')
   await using connection = connect({ urls: node.url, timeoutMs: 2_000 })
-  const { code } = await until('the node answers', async () => {
-    const error = await failureOf(connection.queue('mails').send(1))
-    return error.code !== 'UNREACHABLE' && error
-  })
-  assert.equal(code, 'COORDINATOR_NOT_AVAILABLE')
+  const queue = connection.queue('mails')
+  const calls = [() => queue.send(1), () => queue.publish(1), () => queue.counts(), () => queue.job('a')]
+  const codes = calls.map(call =>
+    until('the node answers', async () => {
+      const { code } = await failureOf(call())
+      return code !== 'UNREACHABLE' && code
+    }),
+  )
+  assert.deepEqual(await Promise.all(codes), Array(calls.length).fill('COORDINATOR_NOT_AVAILABLE'))
 })
 
 test('login: a user sends and works by its rights, and a wrong password is told', async () => {

@@ -18,6 +18,7 @@ import type {
 } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { anyStateOf, WAITING_CHILDREN } from '../../../shared/protocol/rest/status-limits.ts'
 import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
+import { requireServing } from '../../node/serving.ts'
 import type { CallName, LeaderRequest, LeaderResponse } from '../leader/leader-client.ts'
 import { logOfQueue, whyNoLog } from '../log/log-of-queue.ts'
 import type { Position } from '../rules/attempt.ts'
@@ -44,7 +45,10 @@ export class QueueJobs {
   /** Throws if there is no such queue. */
   constructor(access: JobAccess, name: string) {
     const fault = hasSubscription(access.node.image, name) ? null : whyNoQueue(access.node.image, name)
-    if (fault !== null) throw fault
+    if (fault !== null) {
+      requireServing(access)
+      throw fault
+    }
     this.access = access
     this.name = name
   }

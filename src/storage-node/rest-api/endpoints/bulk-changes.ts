@@ -11,9 +11,9 @@ import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
 import { jobTestOf } from '../../jobs/store/job-filter.ts'
 import { changeMany } from '../../jobs/views/bulk.ts'
 import { QueueJobs } from '../../jobs/views/queue-jobs.ts'
+import { requireServing } from '../../node/serving.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { openToChange, openToHandle, requireSearch } from '../queues/job-rights.ts'
-import { requireServing } from './serving.ts'
 
 type ChangeCall = CallOf<typeof routes.changeJobsAtStorage>
 

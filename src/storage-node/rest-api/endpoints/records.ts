@@ -11,6 +11,7 @@ import type { Caller } from '../../../shared/security/caller.ts'
 import { isAnonymous } from '../../../shared/security/caller.ts'
 import { pathsIn } from '../../../shared/where/where.ts'
 import type { RecordAccess } from '../../jobs/views/record-access.ts'
+import { requireServing } from '../../node/serving.ts'
 import { backwardLines } from '../../topics/backward-search.ts'
 import { decoderOf } from '../../topics/record-decoder.ts'
 import { deletePlanned, planDeletion } from '../../topics/record-deletion.ts'
@@ -26,7 +27,6 @@ import { type StorageContext, storageEndpoint } from '../context.ts'
 import { refuseIfForQueue } from '../queues/sends.ts'
 import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
-import { requireServing } from './serving.ts'
 
 const LIMIT = 1_000
 const ALL = Number.POSITIVE_INFINITY

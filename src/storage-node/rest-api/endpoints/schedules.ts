@@ -11,8 +11,8 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { scheduleNotServed } from '../../jobs/views/faults.ts'
+import { requireServing } from '../../node/serving.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
-import { requireServing } from './serving.ts'
 
 export const handleShowSchedule = storageEndpoint(
   routes.showSchedule,

@@ -12,8 +12,8 @@ import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { QueueJobs } from '../../jobs/views/queue-jobs.ts'
+import { requireServing } from '../../node/serving.ts'
 import type { StorageContext } from '../context.ts'
-import { requireServing } from '../endpoints/serving.ts'
 import { bareStatus } from './queue-log.ts'
 
 export type QueueCall = NamesGroup & { readonly caller: Caller }

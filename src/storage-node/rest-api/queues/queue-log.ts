@@ -6,8 +6,8 @@ import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { logOfQueue, mayGetLog, whyNoLog } from '../../jobs/log/log-of-queue.ts'
+import { requireServing } from '../../node/serving.ts'
 import type { StorageContext } from '../context.ts'
-import { requireServing } from '../endpoints/serving.ts'
 
 /** Returns the topic that has the jobs of a queue, or throws an error that says why there is none. */
 export function requireLog(context: StorageContext, queue: string): Topic {

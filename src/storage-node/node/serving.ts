@@ -1,8 +1,8 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import type { StorageContext } from '../context.ts'
+import { DmqError } from '../../shared/base/errors.ts'
+import type { StorageNode } from './storage-node.ts'
 
 /** A client that fails over to a node that has just started must go on to the next, and not hear that its topic is missing. */
-export function requireServing({ node }: StorageContext): void {
+export function requireServing({ node }: { readonly node: StorageNode }): void {
   if (!node.serves)
     throw new DmqError(
       'COORDINATOR_NOT_AVAILABLE',
