@@ -10,6 +10,7 @@ test('a read from the cache gives the bytes of the file, or says that it has not
   const target = Buffer.alloc(30).subarray(10)
   assert.equal(readIfCached(descriptor, target, content.length - 5), false, 'the file is shorter')
   assert.equal(readIfCached(-1, target, 0), false)
-  if (!readIfCached(descriptor, target, 7)) return t.skip('this file system cannot read without waiting')
-  assert.deepEqual(target, content.subarray(7, 27))
+  // Not every file system can read without waiting. Then the buffer stays as it was.
+  const isRead = readIfCached(descriptor, target.fill(0), 7)
+  assert.deepEqual(target, isRead ? content.subarray(7, 27) : Buffer.alloc(20))
 })
