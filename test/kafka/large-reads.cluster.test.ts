@@ -39,6 +39,12 @@ function valuesOf({ topics }: any): Buffer[] | number {
   return errorCode || values
 }
 
+/** `sendfile` runs in other threads, so its bytes do not count here. Only Linux tells this figure. */
+function bytesWrittenByEventLoop(pid: number): number {
+  if (process.platform !== 'linux') return 0
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/task/${pid}/io`, 'utf8'))![1])
+}
+
 for (const sendfile of ['true', 'false'])
   test(`with --sendfile ${sendfile}, readers get the same bytes from any offset, and none that is damaged`, async () => {
     await using cluster = await startKafkaCluster(1, ['--sendfile', sendfile])
@@ -60,6 +66,7 @@ for (const sendfile of ['true', 'false'])
       }
 
     // More than a socket holds, behind each other. Another client hangs up in the middle of the same.
+    const copiedBefore = bytesWrittenByEventLoop(node.pid!)
     const leaving = await RawClient.connect(port)
     for (const one of [leaving, client, client]) one.send(fetch, 11, requestAt(0, 2 ** 30))
     leaving.socket.once('data', () => leaving.close())
@@ -67,8 +74,14 @@ for (const sendfile of ['true', 'false'])
       assert.ok(
         Buffer.concat(valuesOf(await client.answer(fetch, 11)) as Buffer[]).equals(Buffer.concat(values)),
       )
-    if (process.platform === 'linux')
-      assert.equal(readFileSync(`/proc/${node.pid}/maps`, 'utf8').includes('koffi'), sendfile === 'true')
+    if (process.platform === 'linux') {
+      const copied = bytesWrittenByEventLoop(node.pid!) - copiedBefore
+      assert.equal(
+        copied >= Buffer.concat(values).length,
+        sendfile === 'false',
+        `${copied} bytes were copied`,
+      )
+    }
     client.close()
 
     await node.end('SIGTERM')
