@@ -204,6 +204,13 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
         for (const [outcome, count] of Object.entries(tally)) tell(count, { group, outcome })
     },
   )
+  exposition.counter(
+    {
+      name: 'dmq_queue_fetched_bytes_total',
+      help: 'Bytes of events that queues have fetched from this node. Those of parked keys are fetched again.',
+    },
+    () => jobs.fetchedBytes,
+  )
   exposition.gauge(
     {
       name: 'dmq_queue_memory_bytes',

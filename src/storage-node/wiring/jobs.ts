@@ -44,6 +44,8 @@ export class Jobs {
   readonly receiver: Receiver
   readonly leaders: QueueLeaders
   readonly groups: ShareGroupClient
+  /** Bytes of events that queues have fetched from this node. */
+  fetchedBytes = 0
   readonly #times = new TimesByQueue()
 
   constructor({ groups, send, newProducerId, onEviction, oldLetters, topics, ...parts }: JobsParts) {
@@ -75,7 +77,7 @@ export class Jobs {
     })
     serveSchedules(broker, this.schedules)
     serveTargets(broker)
-    serveEvents(broker)
+    serveEvents(broker, bytes => (this.fetchedBytes += bytes))
     serveLeaderEpochs(broker)
     serveOldRecords(this.shares)
     serveRecordFates(this.shares)

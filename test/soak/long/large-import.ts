@@ -4,8 +4,10 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type Job } from '../../../src/clients/queue-library/index.ts'
+import { sampleOf, scrape } from '../../harness/exposition-format.ts'
 import { clientOf } from '../../harness/kafka/kafkajs.ts'
 import { fence, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
 import { watchMemory } from '../../harness/proc.ts'
 import { until } from '../../harness/until.ts'
 
@@ -82,12 +84,16 @@ test('an import stops no other tenant, also across a kill of the leader', {
     for (; goesOn; await pause(20), written++)
       await writeOwn([[`tenant-${written % 100}`, [Math.floor(written / 100), Date.now()]]])
   })()
+  const fetchedFrom = async (node: NodeProcess) =>
+    sampleOf(await scrape(node), 'dmq_queue_fetched_bytes_total')!
+  let fetched = 0
   const began = Date.now()
   for (let from = 0; from < EVENTS; from += BATCH) {
     await write(numbers(BATCH, from).map(number => ['acme', number]))
     if (from !== EVENTS / 2) continue
     const { leader } = (await cluster.read('/topics/uploads.scheduled')).body.partitions[0]
     const node = cluster.storage.find(({ entry }) => entry.id === leader)!
+    fetched += await fetchedFrom(node)
     await node.end('SIGKILL')
     await fence(cluster, leader)
     node.start()
@@ -106,6 +112,15 @@ test('an import stops no other tenant, also across a kill of the leader', {
   await dmq.createQueue('uploads', { order: 'none' })
   await until('all have run', async () => done === EVENTS, PATIENCE_MS)
   t.diagnostic(`all have run after ${Date.now() - began} ms`)
+  let size = 0
+  for (const node of cluster.storage) {
+    fetched += await fetchedFrom(node)
+    for (const { labels, value } of (await scrape(node)).get('dmq_partition_size_bytes')?.samples ?? [])
+      if (labels.topic === 'uploads') size += value
+  }
+  const times = fetched / size
+  t.diagnostic(`the topic was read ${times} times`)
+  assert.ok(times > 1 && times <= 3, `the topic was read ${times} times`)
   end()
 })
 
@@ -128,7 +143,7 @@ test('many keys are parked, one is purged, and a replay comes meanwhile', {
   const began = Date.now()
   for (const value of numbers(EACH))
     for (let from = 0; from < KEYS; from += BATCH)
-      await write(numbers(BATCH, from).map(key => [`${key}`, value]))
+      await write(numbers(Math.min(BATCH, KEYS - from), from).map(key => [`${key}`, value]))
   const isHeld = async () => {
     const { blocked, unread = 0 } = await queue.key(`${KEYS - 1}`)
     return (await queue.counts()).dead === KEYS && blocked + unread === EACH - 1

@@ -16,7 +16,7 @@ export type Fetched = ResponseIn<typeof messages.fetchEvents>['partitions'][numb
 const BYTES = { partition: 64 * 1024, response: 1024 * 1024 }
 const UNKNOWN: Fetched = { result: 'unknown', batches: [], next: -1, epoch: NO_EPOCH, end: -1 }
 
-export function serveEvents(broker: Broker): void {
+export function serveEvents(broker: Broker, countBytes: (bytes: number) => void): void {
   // One partition after the other, since each may read a piece of a log.
   broker.peers.serve(messages.inspectEvents, async ({ partitions }) => ({
     partitions: await Array.fromAsync(partitions, async ({ topicId, partition, next }) => {
@@ -66,6 +66,7 @@ export function serveEvents(broker: Broker): void {
       results.push({ ...fetched, end })
       for (const { length } of fetched.batches) room -= length
     }
+    countBytes(BYTES.response - room)
     return { partitions: results }
   })
 }
