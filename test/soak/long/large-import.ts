@@ -12,7 +12,7 @@ import { watchMemory } from '../../harness/proc.ts'
 import { until } from '../../harness/until.ts'
 
 const EVENTS = Number(process.env.DMQ_TEST_EVENTS ?? 2_000_000)
-/** Under order by key each job waits for the commit of the one before, so all of an import take hours. The rest then runs side by side. */
+/** Under order by key each job waits for the commit of the one before, so all of an import take hours. The rest then begins in order, and runs side by side. */
 const IN_ORDER = Number(process.env.DMQ_TEST_IN_ORDER ?? 20_000)
 const KEYS = Number(process.env.DMQ_TEST_KEYS ?? 50_000)
 const BROKERS = Number(process.env.DMQ_TEST_BROKERS ?? 3)
@@ -67,10 +67,10 @@ test('an import stops no other tenant, also across a kill of the leader', {
   function handle({ key, value }: Job<any>): void {
     const [number, at] = key === 'acme' ? [value] : value
     const expected = next.get(key!) ?? 0
-    // A job may run again if its worker's word was lost with the leader.
-    if (isOrdered && number !== expected && number !== expected - 1)
+    // A job may run again if its worker's word was lost with the leader. Side by side, that need not be the last one.
+    if (number > expected || (isOrdered && number < expected - 1))
       faults.push(`${key} ran ${number} for ${expected}`)
-    next.set(key!, number + 1)
+    next.set(key!, Math.max(expected, number + 1))
     if (key !== 'acme') return void (number === expected && waits.push(Date.now() - at))
     done += 1 - imported[number]!
     imported[number] = 1
@@ -112,6 +112,7 @@ test('an import stops no other tenant, also across a kill of the leader', {
   await dmq.createQueue('uploads', { order: 'none' })
   await until('all have run', async () => done === EVENTS, PATIENCE_MS)
   t.diagnostic(`all have run after ${Date.now() - began} ms`)
+  assert.deepEqual(faults.slice(0, 10), [])
   let size = 0
   for (const node of cluster.storage) {
     fetched += await fetchedFrom(node)
