@@ -45,6 +45,8 @@ export class Attempt<Value> {
   readonly #letGo: () => void
   #timeout: NodeJS.Timeout | undefined
   #job: Job<Value> | undefined
+  /** What its handler has decided, while its reports are still on their way. */
+  #decided: Verdict | null = null
   #isLost = false
   #isOver = false
 
@@ -84,29 +86,34 @@ export class Attempt<Value> {
       return waited
     }
     try {
-      // Progress that the handler has not awaited must arrive before the end of its attempt, also if it throws at once.
-      const returned = await Promise.try(traceAttempt, this.#job, handler, waitFor).finally(
-        () => reports.sent,
-      )
-      this.#end(verdictOf(returned, this.#parts, this.record, reportOwn))
+      const returned = await Promise.try(traceAttempt, this.#job, handler, waitFor)
+      if (!this.#isOver) await this.#decide(verdictOf(returned, this.#parts, this.record, reportOwn), reports)
     } catch (thrown) {
-      const waiting = thrown instanceof WaitFor ? waitFor(thrown) : null
-      const failure =
-        waiting === null
-          ? { error: thrown }
-          : await waiting.then(
-              () => null,
-              error => ({ error }),
-            )
-      // `waitFor` has already ended the attempt, so the cluster ignores this release.
-      if (failure === null) return void this.#end(GIVE_BACK)
-      const { error } = failure
-      // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
-      const usual: Verdict = this.#isLost ? GIVE_BACK : { type: 'release', reason: reasonOf(error) }
-      const chosen = chosenVerdict(error)
-      const isIntended = chosen?.type === 'release'
-      if (this.#end(chosen ?? usual) && !this.#isLost && !isIntended) report(error, this.#job)
+      if (!(thrown instanceof WaitFor)) return this.#fail(thrown, reports)
+      clearTimeout(this.#timeout)
+      // `waitFor` ends the attempt itself, so the cluster ignores this release.
+      await waitFor(thrown).then(
+        () => this.#end(GIVE_BACK),
+        error => this.#fail(error, reports),
+      )
     }
+  }
+
+  async #fail(error: unknown, reports: Reports): Promise<void> {
+    // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
+    const obeys = this.#isLost && isCausedBy(error, this.#abort.signal)
+    const chosen = chosenVerdict(error)
+    const verdict = chosen ?? (obeys ? GIVE_BACK : { type: 'release', reason: reasonOf(error) })
+    if (!this.#isOver && !obeys && chosen?.type !== 'release') this.#parts.report(error, this.#job)
+    await this.#decide(verdict, reports)
+  }
+
+  /** Progress that the handler has not awaited must arrive before the end of its attempt. That time is not the handler's. */
+  async #decide(verdict: Verdict, { sent }: Reports): Promise<void> {
+    clearTimeout(this.#timeout)
+    this.#decided = verdict
+    if (sent !== undefined) await sent
+    this.#end(verdict)
   }
 
   #refuse(verdict: Verdict, cause: unknown): void {
@@ -138,7 +145,7 @@ export class Attempt<Value> {
   }
 
   giveBack(): void {
-    if (this.#end(GIVE_BACK))
+    if (this.#end(this.#decided ?? GIVE_BACK) && this.#decided === null)
       this.#abort.abort(
         new QueueError(
           'WORKER_STOPPED',
@@ -156,6 +163,11 @@ export class Attempt<Value> {
     this.#parts.ended(this, verdict)
     return true
   }
+}
+
+function isCausedBy(error: unknown, { reason }: AbortSignal): boolean {
+  const { name, code, cause } = (error ?? {}) as Partial<QueueError>
+  return error === reason || cause === reason || name === 'AbortError' || code === 'LOCK_LOST'
 }
 
 function headerOf({ headers }: ReceivedJob, name: string): string | null {

@@ -17,13 +17,13 @@ type Waiter = {
   runId?: string | undefined
   /** When that one was added, if it was found by its id while a send could still replace it. */
   replaceableSince?: number | undefined
+  /** Since it was replaced: no job that was added before this can have taken its place. */
+  replacedSince?: number | undefined
   readonly signal: AbortSignal | undefined
   readonly resolve: (json: string | null) => void
   readonly reject: (error: unknown) => void
   /** All that is left of a job that was not to be kept. */
-  end?: JobEvent
-  /** The id under which its status was last found. */
-  row?: string
+  readonly ends: JobEvent[]
   hasHadStatus?: true
   hasHadGap?: true
 }
@@ -48,7 +48,7 @@ export class Results {
   wait(job: Pick<Waiter, 'id' | 'runId'>, signal: AbortSignal | undefined): Promise<string | null> {
     return new Promise((resolve, reject) => {
       const { id } = job
-      const waiter = { ...job, signal, resolve, reject }
+      const waiter = { ...job, signal, resolve, reject, ends: [] }
       this.#waiters.set(id, (this.#waiters.get(id) ?? new Set()).add(waiter))
       if (this.#following === null) void this.#follow()
       this.#check([id])
@@ -76,8 +76,7 @@ export class Results {
         following.cursor = next
         const ends = events.filter(one => ENDS.includes(one.event) && this.#waiters.has(idOf(one)))
         for (const end of ends)
-          for (const waiter of this.#waiters.get(idOf(end))!)
-            if (end.id === (waiter.row ?? waiter.id)) waiter.end = end
+          for (const waiter of this.#waiters.get(idOf(end))!) if (isEndOf(waiter, end)) waiter.ends.push(end)
         if (hasGap)
           for (const all of this.#waiters.values()) for (const waiter of all) waiter.hasHadGap = true
         const checksAll = hasGap || performance.now() > checkedAt + RECHECK_MS
@@ -112,7 +111,7 @@ export class Results {
         for (const [i, status] of jobs.entries())
           for (const waiter of all[i]!)
             if (waiter.runId !== undefined && waiter.runId !== status?.runId) ofOtherRuns.push(waiter)
-            else if (status !== null) this.#withStatus(waiter, status)
+            else if (status !== null && mayBeMeant(waiter, status)) this.#withStatus(waiter, status)
             else void this.#withoutStatus(waiter).catch(error => this.#end(waiter, error))
         await this.#checkRuns(ofOtherRuns)
       }
@@ -129,7 +128,9 @@ export class Results {
         const waiter = waiters[next++]!
         waiter.hasHadStatus = true
         if (status !== null) this.#withStatus(waiter, status)
-        else if (wasReplaced(waiter)) {
+        else if (waiter.replaceableSince !== undefined && endOf(waiter) === undefined) {
+          // Neither a replacement nor a purge has an event.
+          waiter.replacedSince = waiter.replaceableSince
           waiter.runId = undefined
           this.#check([waiter.id])
         } else void this.#withoutStatus(waiter).catch(error => this.#end(waiter, error))
@@ -140,7 +141,6 @@ export class Results {
   #withStatus(waiter: Waiter, status: JobStatus): void {
     const { state, failures } = status
     waiter.hasHadStatus = true
-    waiter.row = status.id
     const isScheduled = state === 'delayed' && status.starts === 0
     if (waiter.runId === undefined || !isScheduled)
       waiter.replaceableSince = isScheduled ? status.addedAt : undefined
@@ -152,8 +152,7 @@ export class Results {
   async #withoutStatus(waiter: Waiter): Promise<void> {
     const { id } = waiter
     // The event of its end may still be on its way.
-    const late = waiter.end === undefined ? await this.#lateEnd(waiter.row ?? id) : undefined
-    const end = waiter.end ?? late
+    const end = endOf(waiter) ?? (await this.#lateEnd(waiter)) ?? endOf(waiter)
     if (end?.event === 'completed') return this.#end(waiter, resultOf(id, end))
     if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
     if (end === undefined && waiter.hasHadStatus && waiter.hasHadGap)
@@ -178,14 +177,14 @@ export class Results {
     )
   }
 
-  async #lateEnd(id: string): Promise<JobEvent | undefined> {
+  async #lateEnd(waiter: Waiter): Promise<JobEvent | undefined> {
     let found: JobEvent | undefined
     let after = this.#following?.cursor
     // A busy queue always has further events, and none of those can be meant.
     const last = Number((await this.#calls.events(undefined)).next)
     for (let count = 1; after !== undefined && count > 0 && Number(after) !== last;) {
       const { events, next } = await this.#calls.events(after, undefined, 0)
-      found = events.findLast(one => one.id === id && ENDS.includes(one.event)) ?? found
+      found = events.findLast(one => isEndOf(waiter, one)) ?? found
       after = next
       count = Number(next) < last ? events.length : 0
     }
@@ -206,9 +205,21 @@ export class Results {
   }
 }
 
-/** A replacement has no event. An end from before the job was added is that of an earlier one. */
-function wasReplaced({ replaceableSince, end }: Waiter): boolean {
-  return replaceableSince !== undefined && (end === undefined || end.at <= replaceableSince)
+function mayBeMeant(
+  { runId, replacedSince }: Waiter,
+  job: { readonly runId?: string; readonly addedAt?: number },
+): boolean {
+  if (runId !== undefined) return job.runId === runId
+  return replacedSince === undefined || (job.addedAt ?? 0) >= replacedSince
+}
+
+function isEndOf(waiter: Waiter, event: JobEvent): boolean {
+  return ENDS.includes(event.event) && idOf(event) === waiter.id && mayBeMeant(waiter, event)
+}
+
+/** An end may have come before the waiter knew which job it means. */
+function endOf(waiter: Waiter): JobEvent | undefined {
+  return waiter.ends.findLast(end => isEndOf(waiter, end))
 }
 
 function idOf({ id = '', givenId = id }: JobEvent): string {

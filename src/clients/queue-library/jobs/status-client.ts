@@ -63,7 +63,8 @@ export class StatusClient {
       )
       if (answer === null) return
       if (answer.hasGap) yield { event: 'gap', cursor: after, at: Date.now() }
-      for (const { progress, result, givenId, fields: _, attemptsMax: __, ...event } of answer.events) {
+      for (const { progress, result, givenId, fields: _, attemptsMax: __, ...all } of answer.events) {
+        const { runId: _runId, addedAt: _addedAt, ...event } = all
         if (signal.aborted) return
         yield {
           ...event,

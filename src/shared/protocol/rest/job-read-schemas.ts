@@ -160,6 +160,8 @@ export const JobEvent = Type.Object({
   givenId: optional(
     Type.String({ description: 'the id with which it was sent, if another job has that now' }),
   ),
+  runId: optional(Type.String({ description: 'of a job that has completed, has failed or is removed' })),
+  addedAt: optional(time('when that job was sent. Left out: it was an event, or a child')),
   name: optional(Type.String({ description: 'of a job that is added' })),
   from: optional(AnyState),
   dueAt: optional(time('of a delayed job')),

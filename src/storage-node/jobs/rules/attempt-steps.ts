@@ -3,7 +3,7 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { REASON_LENGTH_MAX } from '../../../shared/base/failure-limits.ts'
 import { backoffMs } from '../../attempts/backoff.ts'
-import type { Verdict } from './attempt.ts'
+import type { EndedAttempt, Verdict } from './attempt.ts'
 import { isOfBullmq } from './family.ts'
 import { blocked, failureOf } from './parent-steps.ts'
 import { type Finished, isFinished, type Keep, type Status } from './status.ts'
@@ -39,6 +39,20 @@ export type Retry = {
   readonly job: Running
   readonly dueAt: number | undefined
   readonly isGivenBack: boolean
+}
+
+/** True if a worker only hands its job back. With a reason or a time, its handler has put the job off. */
+export function isGivingBack({ outcome, reason, delayMs, deliverAt }: Omit<End, 'type'>): boolean {
+  return outcome === 'postponed' && (reason ?? delayMs ?? deliverAt) === undefined
+}
+
+/** False: this word on an attempt that has ended is another than the first, and its worker must hear that it does not count. */
+export function mayRepeat(
+  { type, isUnsuccessful }: EndedAttempt,
+  { outcome }: Pick<End, 'outcome'>,
+): boolean {
+  // Its leader gives a lock back when its worker leaves.
+  return type === 'giveBack' ? outcome === 'postponed' : !(isUnsuccessful && outcome === 'completed')
 }
 
 /** For a job that runs again, the caller makes the step. */
@@ -78,7 +92,9 @@ export function endAttempt(before: Status, asked: End, moment: Moment): Step | R
 
   const usualMs =
     outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
-  const at = given.deliverAt ?? now + (given.delayMs ?? usualMs)
+  // A job that its handler puts off again and again must let the others run.
+  const leastMs = outcome === 'postponed' && reason ? 1 : 0
+  const at = Math.max(now + leastMs, given.deliverAt ?? now + (given.delayMs ?? usualMs))
   return {
     job: { ...job, attempts },
     dueAt: at > now ? at : undefined,

@@ -29,7 +29,12 @@ export type Verdict = {
 }
 
 export type EndedAttempt = Claim &
-  Pick<Verdict, 'type'> & { readonly delayMs?: number | undefined; readonly at: number }
+  Pick<Verdict, 'type'> & {
+    readonly delayMs?: number | undefined
+    readonly at: number
+    /** True: its worker has not said that the job is done. */
+    readonly isUnsuccessful?: true | undefined
+  }
 
 export function isAt({ partition, offset }: Position, other: Position | undefined): boolean {
   return other?.partition === partition && other.offset === offset

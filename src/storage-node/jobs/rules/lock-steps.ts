@@ -81,11 +81,16 @@ export function suspectLimitOf(
 
 export function end(before: Status, given: End, moment: Moment): Step {
   const ending = endAttempt(before, given, moment)
-  const ended = 'status' in ending ? ending : again(ending, given, moment)
+  const next = 'status' in ending ? ending : again(ending, given, moment)
+  const ended = given.outcome === 'completed' ? next : unsuccessful(next)
   // A handler that rejects its job has decided about it.
   const step = given.outcome === 'released' ? holdingKey(ended, moment) : ended
   const wantsLetter = step.status.ended?.type === 'reject'
   return isFinished(step.status) ? finishedDirectly(step, wantsLetter, moment) : step
+}
+
+function unsuccessful(step: Step): Step {
+  return { ...step, status: { ...step.status, ended: { ...step.status.ended!, isUnsuccessful: true } } }
 }
 
 function again(retry: Retry, given: End, moment: Moment): Step {

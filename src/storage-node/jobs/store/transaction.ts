@@ -42,8 +42,11 @@ const BYTES_USUAL = 900_000
 const RESERVED_BYTES = 2_048
 const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 
-/** `resultAt`: the offset of a result that has its own record. */
-export type NewEvent = Omit<JobEvent, 'cursor' | 'at'> & { readonly resultAt?: number }
+/** `resultAt`: the offset of a result that has its own record. `run`: what its run id is made of, which is shorter than that. */
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at' | 'addedAt'> & {
+  readonly resultAt?: number
+  readonly run?: readonly [addedAt: number, serial: number]
+}
 export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
 export type Alias = { readonly id: string }
 

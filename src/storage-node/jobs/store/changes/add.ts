@@ -104,12 +104,12 @@ export function add(
   if (job.id === undefined) while (transaction.status(id) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : transaction.status(id)
   const predecessor = known !== undefined && !isReplaced(known, job) ? known : undefined
+  if (predecessor !== undefined && isNamedByPosition(predecessor) && reserves !== undefined)
+    return refusal(
+      'JOB_ID_TAKEN',
+      `the id ${JSON.stringify(id)} names the job of the event with that partition and offset. Choose ids of another form, such as order-${id}`,
+    )
   if (predecessor !== undefined && !(parent === undefined && isDebounced(job))) {
-    if (isNamedByPosition(predecessor) && job.reserves !== undefined)
-      return refusal(
-        'JOB_ID_TAKEN',
-        `the id ${JSON.stringify(id)} names the job of the event with that partition and offset. Choose ids of another form, such as order-${id}`,
-      )
     // Its sender may repeat a flow that has not reached all its queues.
     if (descendants !== undefined && predecessor.children !== undefined)
       transaction.effects.add('family', predecessor.children.number)

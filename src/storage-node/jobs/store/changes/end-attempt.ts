@@ -1,7 +1,7 @@
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
 import { resultFault } from '../../../../shared/protocol/rest/status-limits.ts'
 import { type AttemptName, isAttempt } from '../../rules/attempt.ts'
-import type { End as EndCommand } from '../../rules/attempt-steps.ts'
+import { type End as EndCommand, isGivingBack, mayRepeat } from '../../rules/attempt-steps.ts'
 import type { Family } from '../../rules/family.ts'
 import { isOfBullmq } from '../../rules/family.ts'
 import type { Status } from '../../rules/status.ts'
@@ -30,11 +30,12 @@ export function end(
 ): ChangeResult {
   const { id } = before
   const rule = endRule(before, name)
-  // Its leader gives a lock back when its worker leaves. A later word of that worker is no repeat.
-  const wasGivenBack = rule === 'repeat' && before.ended!.type === 'giveBack'
-  if (rule === 'lockLost' || (wasGivenBack && given.outcome !== 'postponed'))
+  if (rule === 'lockLost' || (rule === 'repeat' && !mayRepeat(before.ended!, given)))
     return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
   if (rule === 'repeat') return { id, state: stateOf(before), at: before.ended!.at }
+  // Its lock has expired, so it is back already. The end of its attempt would reset its count of stalls.
+  if (before.list !== 'active' && isGivingBack(given))
+    return { id, state: stateOf(before), at: transaction.now }
   const { store } = transaction
   const error =
     given.result &&

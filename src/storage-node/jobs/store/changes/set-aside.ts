@@ -90,9 +90,9 @@ export function takeBack(transaction: Transaction, job: Status, keepsRow = false
     return moved(transaction, job, withId(job, id))
   }
   // The holder waits behind this job for their key. So it cannot finish first, and the two never run at once.
-  if (job.holdsKey && transaction.store.rules.deadHoldsKey && holder.keyHash === job.keyHash) return job
-  if (isUntilDone(holder) || reservation !== undefined) return taken()
-  if (!isUntilDone(job)) return job
+  const isAhead = job.holdsKey && transaction.store.rules.deadHoldsKey && holder.keyHash === job.keyHash
+  if (!isAhead && (isUntilDone(holder) || reservation !== undefined)) return taken()
+  if (!isUntilDone(job) || reservation !== undefined) return job
   // Its row does not keep the id taken, so a note does until it has ended.
   transaction.setNote(name, { name, value: job.id, expiresAt: null, sortKey: null })
   return { ...job, note: name }

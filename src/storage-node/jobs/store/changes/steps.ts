@@ -16,10 +16,10 @@ import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts
 import { idHash } from '../../log/id-hash.ts'
 import type { Deletion } from '../../rules/life.ts'
 import { advance, type Command } from '../../rules/life.ts'
-import { partsIdOf } from '../../rules/names.ts'
+import { partsIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isFinished, type Status, stateOf } from '../../rules/status.ts'
 import type { DirectEnd } from '../effects.ts'
-import type { Transaction } from '../transaction.ts'
+import type { NewEvent, Transaction } from '../transaction.ts'
 import { noteSettled } from '../version.ts'
 import { keepDroppedLock } from './dropped-locks.ts'
 import { giveOrder } from './flow-rows.ts'
@@ -102,7 +102,8 @@ export function timeError(
 export function carryOut(transaction: Transaction, before: Status, command: Command): Status {
   const step = advance(before, command, transaction.nextMoment())
   const { status, events } = withResultApart(transaction, step)
-  for (const event of events) transaction.emit(event, status)
+  const hasEnded = !step.isKept || isFinished(status)
+  for (const event of events) transaction.emit(hasEnded ? { ...event, ...runOf(status) } : event, status)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
   if (status.postponed !== before.postponed) transaction.effects.add('postponed', status.id)
   if (command.type !== 'lock' && before.claim !== undefined)
@@ -132,8 +133,16 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
     }
   } else if (status.run === before.run) transaction.put(status)
   else transaction.put(reserve(transaction, status))
-  if (status.successor !== undefined && (!step.isKept || isFinished(status))) handOver(transaction, status)
+  if (status.successor !== undefined && hasEnded) handOver(transaction, status)
   return status
+}
+
+/** Who waits for a job that is not kept has only the event of its end, and the next job with its id may end at once. */
+function runOf(status: Status): Pick<NewEvent, 'run' | 'runId'> {
+  const { addedAt, serial, runId } = status
+  return runId === undefined && serial !== undefined
+    ? { run: [addedAt, serial] }
+    : { runId: runIdOfJob(status) }
 }
 
 /** A late worker may end an attempt whose lock has expired. */

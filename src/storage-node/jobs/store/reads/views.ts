@@ -255,8 +255,12 @@ export async function eventsAfter(store: Store, cursor: string | null): Promise<
     const { at, events }: StoredEvents = JSON.parse(value.toString())
     const first = row.sortKey === number && !isForeign ? index + 1 : 0
     for (let i = first; i < events.length; i++) {
-      const { resultAt, ...facts } = events[i]!
+      const { resultAt, run, ...facts } = events[i]!
       const event: JobEvent = { cursor: `${row.sortKey}-${i}`, at, ...facts }
+      if (run !== undefined) {
+        event.addedAt = run[0]
+        event.runId = runIdOfJob({ id: facts.givenId ?? facts.id!, addedAt: run[0], serial: run[1] })
+      }
       const result = resultAt === undefined ? undefined : await resultIn(store, resultAt)
       // Without its result the event would tell of a handler that has returned nothing.
       if (resultAt !== undefined && result === undefined) answer.hasGap = true
