@@ -152,6 +152,7 @@ export const WEEKLY: readonly Part[] = [
       'stalls',
       'large-flow',
       'large-import',
+      'steps',
       'full-disk',
     ].map(name => npm('test', `test/soak/long/${name}.ts`)),
   },

@@ -32,7 +32,7 @@ export abstract class ClusterCalls {
 
   drained = (queue: string, within: Within) => this.queues.drained(queue, within)
 
-  idle = (queue: string, within: Within) => this.queues.idle(queue, within)
+  idle = (queue: string | undefined, within: Within) => this.queues.idle(queue, within)
 
   deadLetters = (queue: string, query: RecordsQuery) => this.queues.deadLetters(queue, query)
 }

@@ -111,7 +111,7 @@ export class ClusterHandle implements Cluster {
     return audibly(checked('wait', within), within => this.#remote.call('drained', queue, within))
   }
 
-  async idle(queue: string, within: Within = {}): Promise<void> {
+  async idle(queue?: string, within: Within = {}): Promise<void> {
     return audibly(checked('wait', within), within => this.#remote.call('idle', queue, within))
   }
 

@@ -82,6 +82,9 @@ export function whyUnfinished(view: QueueView, all: readonly UnfinishedJob[], no
       'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
     view.schedule?.fault,
     view.letterFault,
+    ...(view.ofStatuses?.outbox?.stuck ?? []).map(
+      ({ reason }) => `Its published events are not written: ${reason}.`,
+    ),
   ]
   const lines = jobs.slice(0, SHOWN_MAX).map(job => `  ${printable(lineOf(job, now))}`)
   const count = jobs.length === 1 ? '1 job is' : `${jobs.length} jobs are`

@@ -1,5 +1,6 @@
 import type { ClusterKey } from '../shared/io/cluster-key.ts'
 import { HttpClient } from '../shared/io/http-client.ts'
+import { FROM } from '../shared/metadata/share-config.ts'
 import { callNode } from '../shared/protocol/rest/client/call.ts'
 import { asFailure, RequestFailed } from '../shared/protocol/rest/client/request-failed.ts'
 import { READY_MAX } from '../shared/protocol/rest/job-limits.ts'
@@ -96,12 +97,12 @@ export class Queues {
   }
 
   drained(queue: string, within: Within): Promise<void> {
-    return this.#until(queue, 'drained', within, view => view.lag === 0)
+    return this.#until([queue], 'drained', within, view => view.lag === 0)
   }
 
-  idle(queue: string, within: Within): Promise<void> {
+  async idle(queue: string | undefined, within: Within): Promise<void> {
     return this.#until(
-      queue,
+      queue === undefined ? await this.#names() : [queue],
       'idle',
       within,
       // Unread events may wait for the same limit, once enough of them are jobs.
@@ -112,35 +113,52 @@ export class Queues {
     )
   }
 
+  async #names(): Promise<string[]> {
+    const { own = [] } = await this.#ask(routes.listConfigs, { query: { consistency: 'linearizable' } })
+    return own
+      .filter(({ kind, config }) => kind === 'group' && config[FROM] !== undefined)
+      .map(({ name }) => name)
+  }
+
   /**
-   * Partitions are not counted at one moment, and a handler may send a job to one that was counted already. So it takes two
-   * looks in a row between which no partition has grown.
+   * Queues and partitions are not counted at one moment, and a handler may send a job to one that was counted already. So it takes two
+   * looks in a row between which no partition has grown, and no job has ended.
    */
   async #until(
-    queue: string,
+    queues: readonly string[],
     what: string,
     { withinMs = WITHIN_MS }: Within,
     isDone: (view: QueueView) => boolean,
   ): Promise<void> {
+    let busy = queues[0]!
     const look = async (): Promise<string | null> => {
-      // A view counts the schedule before the queue, so a job that moves meanwhile is not missed.
-      const view = await this.#view(queue)
-      const { count, nextDueAt, nextRunAt } = view.schedule ?? {}
-      if (count === null || [nextDueAt, nextRunAt].some(at => at != null && at <= this.#parts.now()))
-        return null
-      return view.isComplete && isDone(view) ? view.partitions.map(({ end }) => end).join() : null
+      const marks: unknown[] = []
+      for (const queue of queues) {
+        // A view counts the schedule before the queue, so a job that moves meanwhile is not missed.
+        const view = await this.#view(queue)
+        const { count, nextDueAt, nextRunAt } = view.schedule ?? {}
+        const isDue = [nextDueAt, nextRunAt].some(at => at != null && at <= this.#parts.now())
+        busy = queue
+        if (count === null || isDue || !view.isComplete || view.ofStatuses?.outbox || !isDone(view))
+          return null
+        marks.push(
+          view.partitions.map(({ end }) => end),
+          view.finished,
+          view.failed,
+        )
+      }
+      return marks.join()
     }
     await until(
       async () => {
-        const ends = await look()
-        return (ends !== null && ends === (await look())) || null
+        const marks = await look()
+        return (marks !== null && marks === (await look())) || null
       },
       withinMs,
       async () => {
-        const view = await this.#view(queue)
-        const jobs = await this.jobs(queue)
-        const why = whyUnfinished(view, jobs, this.#parts.now())
-        return `queue ${queue} is not ${what}: ${why}\n${this.#parts.nodes.lastLogLines}`
+        const view = await this.#view(busy)
+        const why = whyUnfinished(view, await this.jobs(busy), this.#parts.now())
+        return `queue ${busy} is not ${what}: ${why}\n${this.#parts.nodes.lastLogLines}`
       },
     )
   }

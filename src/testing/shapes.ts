@@ -72,6 +72,7 @@ const SHAPES = {
     send: NAMES,
     work: NAMES,
     manage: NAMES,
+    watch: NAMES,
     groups: NAMES,
     transactionalIds: NAMES,
     roles: {

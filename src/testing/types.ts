@@ -38,6 +38,8 @@ export type UserOptions = {
   readonly work?: readonly string[]
   /** Queues whose jobs it looks up, lists, counts, retries, removes and purges. */
   readonly manage?: readonly string[]
+  /** Queues whose jobs and results it only reads. */
+  readonly watch?: readonly string[]
   /** Default, if it consumes: its own name. `billing-*` allows all that begin so. */
   readonly groups?: readonly string[]
   /** Default, if it produces: the same. */
@@ -441,8 +443,8 @@ export interface Cluster extends AsyncDisposable {
   jobs(queue: string): Promise<UnfinishedJob[]>
   /** Waits until each job is accepted or has its dead letter. Jobs that are scheduled for later do not count. */
   drained(queue: string, within?: Within): Promise<void>
-  /** Waits until workers have done all that they can do now. Jobs in a backoff may be left. */
-  idle(queue: string, within?: Within): Promise<void>
+  /** Waits until workers have done all that they can do now, and its events are written. Jobs in a backoff, a sleep or a wait may be left. Without a name: until all queues are idle at once. */
+  idle(queue?: string, within?: Within): Promise<void>
   /** Returns the dead letters of a queue, the oldest first. `atLeast` waits for that number. */
   deadLetters(queue: string, query?: Within & { readonly atLeast?: number }): Promise<DeadLetter[]>
   /** Returns the last lines that the nodes have logged, the newest last. */

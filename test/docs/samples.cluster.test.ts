@@ -34,7 +34,12 @@ const PRINTS: Readonly<Record<string, readonly string[]>> = {
   'results-and-progress': ['{ pages: 10 }'],
   flows: ['page 1, page 2, page 3'],
   'fair-queues': ['acme: order 1', 'bakery: order 4', 'acme: order 2', 'acme: order 3'],
-  'jobs-with-steps': ['attempt 1 writes the invoice', 'attempt 2 prints the label for i-17'],
+  'jobs-with-steps': [
+    'attempt 1 writes the invoice',
+    'attempt 2 prints the label for i-17',
+    'o-1 is shipped, approved by sales',
+  ],
+  batches: ['a batch of 3'],
   'events-as-jobs': ['o-1 is placed, in attempt 2', 'o-1 is paid, in attempt 1'],
   'managing-jobs': ['available', '0'],
 }

@@ -250,7 +250,23 @@ export type Received = {
   readonly data: Data
 }
 
-export type Event = Sent | Run | Act | Listing | Glimpse | Leap | Rewound | Standstill | Written | Received
+/** What the queue with steps, and the one that takes its events in batches, have done. */
+export type Durable = { readonly type: 'durable'; readonly at: Tick } & (
+  | { readonly what: 'stepBegun' | 'stepStored'; readonly job: string }
+  /** `to`: a job or a key. `value` names it. */
+  | { readonly what: 'signalSent'; readonly to: string; readonly value: string }
+  | { readonly what: 'signalGot'; readonly job: string; readonly key: string; readonly value: string }
+  /** Each event with the job that has published it, and its own run id. */
+  | { readonly what: 'batch'; readonly events: readonly { job: string; key: string; runId: string }[] }
+  /** Nothing moves any more. `waits`: for its signal. */
+  | {
+      readonly what: 'end'
+      readonly jobs: readonly { job: string; key: string; state: State; waits: boolean }[]
+    }
+)
+
+export type Event =
+  Durable | Sent | Run | Act | Listing | Glimpse | Leap | Rewound | Standstill | Written | Received
 
 export type History = { readonly world: World; readonly events: readonly Event[] }
 
@@ -290,6 +306,8 @@ function textOf(event: Event, jobs: readonly string[]): string {
       return `the event ${event.position} is written: ${JSON.stringify(event.data)}`
     case 'received':
       return `${event.queue} runs ${event.runId}: ${JSON.stringify(event.data)}`
+    case 'durable':
+      return JSON.stringify(event)
     case 'leap':
       return `the clock leaps by ${event.ms / 1_000} s${event.endsLocks ? ', and locks end' : ''}`
     case 'rewound':

@@ -12,18 +12,20 @@ import type { Ruling } from './judge/excuses.ts'
 import { breachText } from './judge/judge.ts'
 import { CHANGES, redrive } from './run/changes.ts'
 import { DELAY_MS, Drafts } from './run/drafts.ts'
+import { DURABLE, finishDurable, startDurable } from './run/durable.ts'
 import { LOOKS } from './run/looks.ts'
 import { OVERLAPS } from './run/overlaps.ts'
 import { REWINDS } from './run/rewinds.ts'
 import { Scene } from './run/scene.ts'
 import { CRONS, contest, SCHEDULER, SENDS } from './run/sends.ts'
 import { LawIsBroken, Stage } from './run/stage.ts'
-import type { Steps } from './run/step.ts'
+import type { Step, Steps } from './run/step.ts'
 import { startTeams, TEAMS } from './run/teams.ts'
 import { TRACE_HEADER, Workers } from './run/workers.ts'
 import { drawWorld, HOUR_MS, hasContest, hasSchedulers, type World, worldText } from './world.ts'
 
-export const STEPS: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS, ...REWINDS }
+const OF_OPERATOR: Steps = { ...SENDS, ...CHANGES, ...LOOKS, ...TEAMS, ...OVERLAPS, ...REWINDS }
+export const STEPS: Steps = { ...OF_OPERATOR, ...DURABLE }
 
 /** Each has its own seed, so that leaving one out does not change what the others draw. */
 export type DrawnStep = { readonly index: number; readonly name: string; readonly seed: number }
@@ -38,21 +40,31 @@ export function planOf(seed: number): Plan {
   const chance = new Chance(seed)
   const world = drawWorld(chance.fork())
   // As with features, some steps are left out of each seed.
-  const weights = Object.entries(STEPS).map(([name, { weight }]) => ({
-    name,
-    weight: name in SENDS || chance.happens(0.7) ? weight(world) || 0 : 0,
-  }))
+  const steps = drawSteps(
+    chance,
+    OF_OPERATOR,
+    (name, weight) => (name in SENDS || chance.happens(0.7)) && weight(world),
+  )
+  // These have their own queues, and take no turns from the others.
+  for (const step of world.has.durable ? drawSteps(chance, DURABLE, (_, weight) => weight(world)) : [])
+    steps.splice(chance.between(0, steps.length), 0, step)
+  return { seed, world, steps: steps.map((step, index) => ({ index, ...step })) }
+}
+
+function drawSteps(
+  chance: Chance,
+  all: Steps,
+  weightOf: (name: string, weight: Step['weight']) => number | false,
+): Omit<DrawnStep, 'index'>[] {
   let sum = 0
-  const ends = weights.map(({ weight }) => {
-    sum += weight
-    return sum
+  const ends = Object.entries(all).map(([name, { weight }]) => {
+    sum += weightOf(name, weight) || 0
+    return { name, end: sum }
   })
-  const steps = Array.from({ length: chance.between(STEP_COUNT.least, STEP_COUNT.most) }, (_, index) => {
+  return Array.from({ length: chance.between(STEP_COUNT.least, STEP_COUNT.most) }, () => {
     const drawn = chance.fraction() * sum
-    const { name } = weights[ends.findIndex(end => drawn < end)]!
-    return { index, name, seed: chance.between(1, 2 ** 20) }
+    return { name: ends.find(({ end }) => drawn < end)!.name, seed: chance.between(1, 2 ** 20) }
   })
-  return { seed, world, steps }
 }
 
 /** `patienceMs`: for how long a breach must stay. Only a run that breaks a law waits for that long. */
@@ -60,6 +72,7 @@ export async function play({ seed, world, steps }: Plan, patienceMs: number): Pr
   await using scene = await Scene.start(world)
   using _ = world.has.tracing ? traceSends() : null
   if (world.has.teams) await startTeams(scene)
+  if (world.has.durable) await startDurable(scene)
   const drafts = new Drafts(world)
   await using workers = new Workers(scene, drafts, seed)
   const stage = new Stage(scene, drafts, workers, patienceMs)
@@ -98,6 +111,7 @@ async function finish(stage: Stage, patienceMs: number): Promise<void> {
   const { scene, workers } = stage
   const { world } = scene
   const queue = scene.queue('main')
+  if (world.has.durable) await finishDurable(scene)
   await stage.standStill({ isClose: true })
   const at = scene.tick()
   scene.events.push({

@@ -12,6 +12,9 @@ export const QUEUES = ['main', 'side'] as const
 /** Queues of other teams, with their topics. Nobody works `team`, and the others have a worker that never pauses. */
 export const READERS = { audit: 'main', team: 'main', 'feed-a': 'feed', 'feed-b': 'feed' } as const
 
+/** Of the worker that takes the events of the jobs with steps. */
+export const BATCH_SIZE = 4
+
 export type Library = 'dmq-queue' | 'bullmq'
 
 export type Settings = {
@@ -74,7 +77,7 @@ const FEATURES = {
   deletions: 0.25,
   newSettings: 0.25,
 }
-export type Feature = keyof typeof FEATURES | 'teams' | 'smallSteps'
+export type Feature = keyof typeof FEATURES | 'teams' | 'smallSteps' | 'durable'
 
 /** A send takes these too. */
 const ODD_KEYS = ['', 'k'.repeat(1_200), 'ü "/?&=']
@@ -117,6 +120,7 @@ export function drawWorld(chance: Chance): World {
   has.smallSteps = chance.happens(0.5) && room === null
   // Then its keys are parked all the time.
   has.records ||= has.smallSteps && (settings.fair === true || settings.order === 'key')
+  has.durable = chance.happens(0.35) && room === null
   return { owner, senders: libraries, workers, brokers, settings, keys, weight, room, has }
 }
 

@@ -1,10 +1,12 @@
 import { once } from 'node:events'
+import { Readable } from 'node:stream'
 import { SpanKind } from '@opentelemetry/api'
 import Fastify from 'fastify'
 import { config } from './config.ts'
 import { inTransaction } from './database.ts'
+import type { Decision } from './jobs/refund.ts'
 import { findOrder, type NewOrder, payOrder, placeOrder } from './orders.ts'
-import { orderExports } from './queues.ts'
+import { orderExports, refunds } from './queues.ts'
 import { centsByStatus } from './sales.ts'
 import { inSpan } from './tracing.ts'
 
@@ -22,6 +24,7 @@ const body = {
     cents: { type: 'integer', minimum: 1, maximum: 1_000_000_000 },
   },
 }
+const decision = { type: 'object', required: ['approved'], properties: { approved: { type: 'boolean' } } }
 
 export async function runApi(signal: AbortSignal): Promise<void> {
   const app = Fastify({ logger: { level: 'error' } })
@@ -53,6 +56,33 @@ export async function runApi(signal: AbortSignal): Promise<void> {
   app.get<ById>('/orders/:id', { schema: { params } }, async ({ params: { id } }) =>
     found(await findOrder(id), `order ${id}`),
   )
+
+  app.post<ById>('/orders/:id/refund', { schema: { params } }, async ({ params: { id } }) => {
+    const order = found(await findOrder(id), `order ${id}`)
+    if (order.status === 'placed') throw httpError(409, `the order ${id} is not paid`)
+    return { id: await refunds.send(order, { id, unique: '365d' }) }
+  })
+
+  app.put<ById & { Body: Decision }>(
+    '/refunds/:id/decision',
+    { schema: { params, body: decision } },
+    async request => {
+      const { runId, phase } = found(await refunds.job(request.params.id), `refund ${request.params.id}`)
+      if (phase === 'completed') throw httpError(409, 'the refund is over')
+      await refunds.sendSignal({ runId: runId! }, 'decision', request.body)
+      return request.body
+    },
+  )
+
+  // A line of JSON for each change, until the refund is over, its client has left, or the shop stops.
+  app.get<ById>('/refunds/:id', { schema: { params } }, async ({ params: { id } }, reply) => {
+    const left = new AbortController()
+    reply.raw.once('close', () => left.abort())
+    const states = Readable.from(refunds.watch(id, { signal: AbortSignal.any([signal, left.signal]) }))
+    return reply
+      .type('application/x-ndjson')
+      .send(states.map(({ phase, waitsFor, result }) => `${JSON.stringify({ phase, waitsFor, result })}\n`))
+  })
 
   app.get('/sales', centsByStatus)
 

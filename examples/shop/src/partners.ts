@@ -4,7 +4,7 @@ import { Reject } from 'dmq-queue'
 import { config } from './config.ts'
 import { traceHeaders } from './tracing.ts'
 
-export type Partner = 'mail' | 'webhook' | 'invoice' | 'label' | 'file'
+export type Partner = 'mail' | 'webhook' | 'invoice' | 'label' | 'file' | 'refund' | 'ledger'
 
 /** A job can run twice. A partner acts once for each `key`, and responds to a repeat as it did the first time. */
 export async function callPartner(

@@ -111,6 +111,7 @@ export async function startScene(options: ClusterOptions = {}, moreEnv: NodeJS.P
     cluster,
     dmq,
     databaseUrl: env.DATABASE_URL,
+    url,
     calls,
     start,
     request,

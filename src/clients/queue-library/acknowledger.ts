@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { PublishedEvent } from '../../shared/protocol/rest/durable-schemas.ts'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
@@ -8,7 +9,7 @@ import { QueueError, textOf } from './errors.ts'
 import { verdictWithoutResult } from './jobs/reports.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
-import type { Verdict } from './verdicts.ts'
+import { type Verdict, withEvents } from './verdicts.ts'
 
 /** With two, a request that waits for a missing leader does not hold up all others. */
 const REQUESTS_MAX = 2
@@ -21,6 +22,8 @@ export type Acknowledgement = {
   readonly verdict: Verdict
   readonly isChild: boolean
   readonly onLost: () => void
+  /** Its attempt has failed, since its events cannot be written. */
+  readonly onRefused: (reason: string) => void
 }
 
 type Parts = {
@@ -90,11 +93,14 @@ export class Acknowledger {
   confirm(taken: readonly Acknowledgement[], answer: AcknowledgeAnswer): void {
     const lost = new Set(answer.lost)
     const undecided = new Set(answer.undecided)
+    const refused = new Map(answer.refused?.map(({ receipt, reason }) => [receipt, reason]))
     for (const acknowledgement of taken) {
       this.#apart.delete(acknowledgement)
       if (undecided.has(acknowledgement.receipt)) this.#undecided.push(acknowledgement)
       else this.unconfirmed -= 1
       if (lost.has(acknowledgement.receipt)) acknowledgement.onLost()
+      else if (refused.has(acknowledgement.receipt))
+        acknowledgement.onRefused(refused.get(acknowledgement.receipt)!)
     }
     this.#repeatUndecided()
   }
@@ -141,7 +147,12 @@ export class Acknowledger {
         } else if (isTooLarge(error) && 'result' in taken[0]!.verdict) {
           const [one] = taken as [Acknowledgement]
           report(new QueueError('RESULT_NOT_STORED', unstoredResultReason(textOf(error)), { cause: error }))
-          return this.putBack([{ ...one, verdict: verdictWithoutResult(one.isChild, error) }])
+          const verdict = withEvents(verdictWithoutResult(one.isChild, error), eventsOf(one))
+          return this.putBack([{ ...one, verdict }])
+        } else if (isTooLarge(error) && eventsOf(taken[0]!) !== undefined) {
+          const reason = `its events cannot be sent: ${textOf(error)}`
+          taken[0]!.onRefused(reason)
+          return this.putBack([{ ...taken[0]!, verdict: { type: 'release', reason } }])
         } else {
           const { code, message } = queueErrorOf(error)
           report(
@@ -159,10 +170,21 @@ function holds({ verdict }: Acknowledgement): boolean {
   return verdict.type === 'release' && (verdict.holdsQueue === true || verdict.holdsKey === true)
 }
 
+function eventsOf({ verdict }: Acknowledgement): readonly PublishedEvent[] | undefined {
+  return verdict.type === 'complete' ? verdict.events : undefined
+}
+
 function lengthOf({ receipt, verdict }: Acknowledgement): number {
-  if ('resultError' in verdict) return FRAME_LENGTH + receipt.length + verdict.resultError.length
-  if (verdict.type === 'complete') return FRAME_LENGTH + receipt.length + 2 * verdict.result.length
-  return FRAME_LENGTH + receipt.length + (('reason' in verdict && verdict.reason?.length) || 0)
+  const frame = FRAME_LENGTH + receipt.length
+  if (verdict.type !== 'complete')
+    return frame + (verdict.type === 'accept' ? 0 : JSON.stringify(verdict).length)
+  const { result = '', resultError = '', events } = verdict
+  return (
+    frame +
+    2 * result.length +
+    resultError.length +
+    (events === undefined ? 0 : JSON.stringify(events).length)
+  )
 }
 
 export function bodyOf(taken: readonly Acknowledgement[]): Pick<AcknowledgeBody, Verdict['type']> {

@@ -9,11 +9,12 @@ import { type Codec, textIn, valueIn } from './job-value.ts'
 import { OwnChildren } from './jobs/children.ts'
 import type { JobCalls } from './jobs/job-calls.ts'
 import { type Reporting, Reports, verdictOf } from './jobs/reports.ts'
+import { Steps, type Wait } from './jobs/steps.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
-import { chosenVerdict, type Verdict, WaitFor } from './verdicts.ts'
+import { chosenVerdict, type Verdict, WaitFor, withEvents } from './verdicts.ts'
 
 const OWN_HEADERS: readonly string[] = [
   SCHEDULE_HEADERS.id,
@@ -26,7 +27,6 @@ const GIVE_BACK: Verdict = { type: 'release', counts: false }
 
 export type AttemptParts<Value> = {
   readonly queue: string
-  readonly handler: Handler<Value>
   readonly parse: QueueOptions<Value>['parse']
   readonly codec: Codec
   readonly timeoutMs: number | undefined
@@ -47,6 +47,9 @@ export class Attempt<Value> {
   #job: Job<Value> | undefined
   /** What its handler has decided, while its reports are still on their way. */
   #decided: Verdict | null = null
+  /** Only once the handler has used them. */
+  #steps: Steps | undefined
+  #suspension: PromiseWithResolvers<void> | undefined
   #isLost = false
   #isOver = false
 
@@ -57,8 +60,8 @@ export class Attempt<Value> {
   }
 
   /** `mayBegin` is asked after the value is parsed, which may take a while. */
-  async run(mayBegin: () => boolean): Promise<void> {
-    const { queue, handler, parse, codec, report, timeoutMs } = this.#parts
+  async run(mayBegin: () => boolean, handler: Handler<Value>): Promise<void> {
+    const { queue, calls, parse, codec, report, timeoutMs } = this.#parts
     if (timeoutMs !== undefined) this.#timeout = setTimeout(() => this.#timeOut(), timeoutMs)
     let value: Value
     try {
@@ -77,20 +80,44 @@ export class Attempt<Value> {
     const { status } = this.record
     const reportOwn = (error: unknown): void => report(error, this.#job)
     const reports = new Reports(this.#parts, status, reportOwn)
-    const children = new OwnChildren(this.#parts.calls, { queue, status, codec }, this.#abort)
-    this.#job = jobOf(queue, this.record, value, this.#abort, reports, children)
+    const children = new OwnChildren(calls, { queue, status, codec }, this.#abort)
+    const steps = (): Steps => {
+      this.#steps ??= new Steps(this.record, {
+        calls,
+        codec,
+        abort: this.#abort,
+        suspend: wait => this.#suspend(wait, reports),
+      })
+      if (this.#decided !== null) void this.#steps.close()
+      return this.#steps
+    }
+    this.#job = jobOf(queue, this.record, value, this.#abort, reports, children, steps)
     let waited: Promise<void> | undefined
     const waitFor = async (thrown: WaitFor): Promise<void> => {
+      await this.#steps?.close()
+      clearTimeout(this.#timeout)
       await reports.sent
       if (!this.#isOver) waited ??= children.waitFor(thrown.children)
       return waited
     }
     try {
-      const returned = await Promise.try(traceAttempt, this.#job, handler, waitFor)
-      if (!this.#isOver) await this.#decide(verdictOf(returned, this.#parts, this.record, reportOwn), reports)
+      const returned = await Promise.try(
+        traceAttempt,
+        this.#job,
+        handler,
+        waitFor,
+        () => this.#suspended().promise,
+      )
+      if (this.#steps !== undefined) await this.#steps.close()
+      if (this.#isOver || this.#decided !== null) return
+      const { wait, events } = this.#steps ?? {}
+      await this.#decide(
+        wait ?? withEvents(verdictOf(returned, this.#parts, this.record, reportOwn), events),
+        reports,
+      )
     } catch (thrown) {
+      if (this.#decided !== null) return
       if (!(thrown instanceof WaitFor)) return this.#fail(thrown, reports)
-      clearTimeout(this.#timeout)
       // `waitFor` ends the attempt itself, so the cluster ignores this release.
       await waitFor(thrown).then(
         () => this.#end(GIVE_BACK),
@@ -99,7 +126,25 @@ export class Attempt<Value> {
     }
   }
 
+  #suspended(): PromiseWithResolvers<void> {
+    this.#suspension ??= Promise.withResolvers()
+    return this.#suspension
+  }
+
+  /** No `finally` of the handler runs, so its signal tells it to let go of what it holds. */
+  #suspend(wait: Wait, reports: Reports): void {
+    void this.#decide(wait, reports)
+    this.#abort.abort(
+      new QueueError(
+        'JOB_WAITS',
+        'the job sleeps or waits for a signal, and its handler runs again afterwards',
+      ),
+    )
+    this.#suspended().resolve()
+  }
+
   async #fail(error: unknown, reports: Reports): Promise<void> {
+    if (this.#steps !== undefined) await this.#steps.close()
     // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
     const obeys = this.#isLost && isCausedBy(error, this.#abort.signal)
     const chosen = chosenVerdict(error)
@@ -114,6 +159,11 @@ export class Attempt<Value> {
     this.#decided = verdict
     if (sent !== undefined) await sent
     this.#end(verdict)
+  }
+
+  /** The cluster has failed an attempt whose handler had returned. */
+  refused(reason: string): void {
+    this.#parts.report(new QueueError('EVENTS_REFUSED', reason), this.#job)
   }
 
   #refuse(verdict: Verdict, cause: unknown): void {
@@ -185,6 +235,7 @@ function jobOf<Value>(
   abort: AbortController,
   { progress, log, update }: Reporting,
   children: OwnChildren,
+  steps: () => Steps,
 ): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
   const own = (name: string): string | null => headerOf(record, name)
@@ -206,6 +257,10 @@ function jobOf<Value>(
     progress,
     log,
     update,
+    step: (name, run) => steps().step(name, run) as never,
+    sleep: (name, time) => steps().sleep(name, time),
+    waitForSignal: (name, options) => steps().waitForSignal(name, options) as never,
+    publish: (topic, event) => steps().publish(topic, event),
     parent: parent === undefined ? null : { queue: parent.queue, id: parent.id },
     children: () => children.list(),
     addChildren: given => children.add(given),

@@ -5,16 +5,20 @@ import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
 import { KEY_LIMITS } from '../../shared/base/queue-ranges.ts'
 import { mapSettings, QUEUE_SETTINGS } from '../../shared/base/queue-settings.ts'
 import { ruleOf, type ValueRule, wholeIn } from '../../shared/base/setting-rules.ts'
+import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import { PHASES, STATE_FILTERS } from '../../shared/protocol/rest/job-phases.ts'
 import { STATUS_LIMITS } from '../../shared/protocol/rest/status-limits.ts'
 import { invalid } from './errors.ts'
 import type {
+  BatchOptions,
   ConnectOptions,
   EventOptions,
   JobFilter,
+  JobRetryOptions,
   KeyFilter,
   KeySettings,
   NewChild,
+  NewEvent,
   PublishOptions,
   PurgeOptions,
   QueueOptions,
@@ -23,6 +27,8 @@ import type {
   ReplayOptions,
   RetryOptions,
   SendOptions,
+  SignalOptions,
+  SignalWaitOptions,
   StopOptions,
   TlsOptions,
   WaitOptions,
@@ -148,6 +154,21 @@ const OF_JOB = {
   children: CHILDREN,
 } satisfies Record<string, Rule>
 
+const WORK = {
+  concurrency: wholeIn(1, 100_000),
+  prefetch: wholeIn(0, 10_000),
+  timeoutMs: wholeIn(1, TIMER_MS_MAX),
+  lockMs: wholeIn(1_000, 12 * 3_600_000),
+  name: NAME,
+  signal: SIGNAL,
+  onError: FUNCTION,
+} satisfies Shape<WorkOptions>
+
+const SCHEMA: Rule = {
+  expected: "'latest', or the id of a schema",
+  fits: value => value === 'latest' || wholeIn(0, 2 ** 31 - 1).fits(value),
+}
+
 const SHAPES = {
   connect: CONNECT,
   dmqBackend: {
@@ -232,21 +253,28 @@ const SHAPES = {
   replay: { from: selector(PLACE), to: selector(PLACE) } satisfies Shape<ReplayOptions>,
   sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
-  work: {
-    concurrency: wholeIn(1, 100_000),
-    prefetch: wholeIn(0, 10_000),
-    timeoutMs: wholeIn(1, TIMER_MS_MAX),
-    lockMs: wholeIn(1_000, 12 * 3_600_000),
-    name: NAME,
-    signal: SIGNAL,
-    onError: FUNCTION,
-  } satisfies Shape<WorkOptions>,
+  work: WORK,
+  workBatch: { ...WORK, size: wholeIn(1, JOBS_MAX), wait: ANY } satisfies Shape<BatchOptions>,
+  waitForSignal: { timeout: ANY, step: ANY } satisfies Shape<SignalWaitOptions>,
+  sendSignal: { keep: ANY } satisfies Shape<SignalOptions>,
+  'an event': {
+    key: ANY,
+    value: ANY,
+    headers: HEADERS,
+    format: QUEUE.format,
+    schema: SCHEMA,
+    keySchema: SCHEMA,
+    message: { expected: 'the name of a message', fits: value => isText(value) && value.length <= 1_000 },
+  } satisfies Shape<NewEvent>,
+  retry: { resetsSteps: BOOLEAN } satisfies Shape<JobRetryOptions>,
+  watch: { signal: SIGNAL } satisfies Shape<WaitOptions>,
   stop: { graceMs: wholeIn(0, TIMER_MS_MAX) } satisfies Shape<StopOptions>,
   Retry: {
     ...DELAY,
     counts: BOOLEAN,
     holdsQueue: BOOLEAN,
     holdsKey: BOOLEAN,
+    resetsSteps: BOOLEAN,
     cause: ANY,
   } satisfies Shape<RetryOptions>,
 }

@@ -12,6 +12,8 @@ import { JobQueue, type Shared } from './queue.ts'
 import { createQueue } from './queue-control.ts'
 import type { Sender } from './sender.ts'
 import type {
+  BatchHandler,
+  BatchOptions,
   Connection,
   ConnectOptions,
   Handler,
@@ -22,7 +24,10 @@ import type {
   Worker,
   WorkOptions,
 } from './types.ts'
-import { QueueWorker } from './worker.ts'
+import { durationOf } from './when.ts'
+import { type Batching, QueueWorker } from './worker.ts'
+
+const BATCH = { size: 100, waitMsMax: 3_600_000 }
 
 /** What the queues of one `connect` share. */
 export class ClusterConnection implements Connection, Shared {
@@ -38,14 +43,18 @@ export class ClusterConnection implements Connection, Shared {
     this.nodes = new Nodes(checked('connect', options))
   }
 
-  queue<Value>(name: string, options: QueueOptions<Value> = {}): Queue<Value> {
-    return new JobQueue(this, checkedName('the name of the queue', name), checked('queue', options))
+  queue<Value, Result>(name: string, options: QueueOptions<Value> = {}): Queue<Value, Result> {
+    return new JobQueue<Value, Result>(
+      this,
+      checkedName('the name of the queue', name),
+      checked('queue', options),
+    )
   }
 
-  async createQueue<Value>(
+  async createQueue<Value, Result>(
     name: string,
     settings: QueueSettings & QueueOptions<Value> = {},
-  ): Promise<Queue<Value>> {
+  ): Promise<Queue<Value, Result>> {
     const { parse, format, lossyJson, from, ...rest } = checked('createQueue', settings)
     // The cluster would take these attempts for the sign of BullMQ.
     const mark = rest.attempts === BULLMQ_DELIVERIES && { isBullmq: false }
@@ -60,24 +69,42 @@ export class ClusterConnection implements Connection, Shared {
     return this.queue(name, { parse, format, lossyJson, topic })
   }
 
-  work<Value>(
-    queues: readonly Queue<Value>[],
-    handler: Handler<Value>,
+  work<Value, Result>(
+    queues: readonly Queue<Value, Result>[],
+    handler: Handler<Value, Result>,
     options: WorkOptions<Value> = {},
   ): Worker {
-    const own = this.#checkedQueues(queues)
-    if (typeof handler !== 'function') throw invalid(`the handler is ${shown(handler)}; expected a function`)
+    return this.#start(this.#checkedQueues(queues), checkedHandler(handler), checked('work', options))
+  }
+
+  workBatch<Value, Result>(
+    queue: Queue<Value, Result>,
+    given: BatchHandler<Value, Result>,
+    options: BatchOptions<Value>,
+  ): Worker {
+    const { size = BATCH.size, wait = 0, ...others } = checked('workBatch', options)
+    const waitMs = durationOf('wait', wait)
+    if (waitMs > BATCH.waitMsMax) throw invalid(`wait is ${shown(wait)}; expected an hour at most`)
+    const handler = checkedHandler(given) as BatchHandler<Value>
+    return this.#start(this.#checkedQueues([queue]), { handler, size, waitMs }, others)
+  }
+
+  #start<Value, Result>(
+    queues: readonly JobQueue<Value, Result>[],
+    handler: Handler<Value> | Batching<Value>,
+    options: WorkOptions<Value>,
+  ): Worker {
     this.requireOpen('work')
     const worker = new QueueWorker(
-      { nodes: this.nodes, queues: own, handler, callsOf: queue => this.tracked(queue).calls },
-      checked('work', options),
+      { nodes: this.nodes, queues, handler, callsOf: queue => this.tracked(queue).calls },
+      options,
     )
     this.#workers.add(worker)
     void worker.stopped.then(() => this.#workers.delete(worker))
     return worker
   }
 
-  #checkedQueues<Value>(queues: readonly Queue<Value>[]): readonly JobQueue<Value>[] {
+  #checkedQueues<Value, Result>(queues: readonly Queue<Value, Result>[]): readonly JobQueue<Value, Result>[] {
     const isOwn = (queue: unknown): boolean => queue instanceof JobQueue && queue.shared === this
     if (!Array.isArray(queues) || queues.length === 0 || queues.length > QUEUES_MAX || !queues.every(isOwn))
       throw invalid(
@@ -122,4 +149,9 @@ export class ClusterConnection implements Connection, Shared {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
+
+function checkedHandler<Given>(handler: Given): Given {
+  if (typeof handler === 'function') return handler
+  throw invalid(`the handler is ${shown(handler)}; expected a function`)
 }

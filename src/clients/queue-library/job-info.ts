@@ -7,10 +7,11 @@ import {
   requestOf,
 } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
+import type { JobStatus } from '../../shared/protocol/rest/status-schemas.ts'
 import { exactTextOf } from './exact-text.ts'
 import { type Codec, parsed, valueIn } from './job-value.ts'
 import type { Shared } from './queue.ts'
-import type { JobInfo } from './types.ts'
+import type { JobInfo, JobWait } from './types.ts'
 
 /** A node may search for a while before it responds. */
 const SEARCH_MS = 30_000
@@ -52,6 +53,7 @@ export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
     progress: parsed(status?.progress ?? null) ?? null,
     result: parsed(status?.result ?? null) ?? null,
     ...(status?.resultError !== undefined && { resultError: status.resultError }),
+    ...(status?.wait && { waitsFor: waitOf(status)! }),
     ...(status?.holdsKey && { holdsKey: true }),
     ...(status?.isCancelled && { isCancelled: true }),
     failures: status?.failures ?? null,
@@ -59,6 +61,12 @@ export function infoOf<Value>(job: FoundJob, codec: Codec): JobInfo<Value> {
     ...(job.phase === 'blocked' && { blockedBy: status?.children?.isWaiting ? 'children' : 'key' }),
     ...(status?.parent && { parent: { queue: status.parent.queue, id: status.parent.id } }),
   }
+}
+
+export function waitOf({ wait, dueAt }: JobStatus): JobWait | null {
+  return wait === undefined
+    ? null
+    : { step: wait.name, signal: wait.signal ?? null, since: wait.since, until: dueAt! }
 }
 
 function shownValueIn(record: FoundJob['record'], { format }: Codec): unknown {

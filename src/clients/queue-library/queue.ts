@@ -9,6 +9,7 @@ import { changeLine, checkedJob, jobLine } from './job-lines.ts'
 import { JobLists } from './job-lists.ts'
 import { type Codec, contentOfValue } from './job-value.ts'
 import { descendantsOf } from './jobs/children.ts'
+import { sendSignal } from './jobs/signals.ts'
 import type { StatusClient } from './jobs/status-client.ts'
 import { listKeys, setKey, showKey } from './keys.ts'
 import type { Ask, Nodes } from './nodes.ts'
@@ -19,6 +20,8 @@ import type { Sender, SendResult } from './sender.ts'
 import { cancelFlow, countJobs, findJob, removeJob, retryJob, showFlow } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
 import type {
+  BatchHandler,
+  BatchOptions,
   ChildList,
   EventOptions,
   FlowJob,
@@ -28,6 +31,7 @@ import type {
   JobFilter,
   JobInfo,
   JobList,
+  JobRetryOptions,
   KeyFilter,
   KeyInfo,
   KeySettings,
@@ -42,7 +46,11 @@ import type {
   RepeatOptions,
   ReplayOptions,
   SendOptions,
+  SignalOptions,
+  SignalTarget,
+  StoredStep,
   WaitOptions,
+  WatchedJob,
   When,
   WhichJob,
   Worker,
@@ -57,10 +65,19 @@ export type Shared = {
   sender(name: string, make: () => Sender): Sender
   tracked(queue: string): StatusClient
   requireOpen(to: 'send' | 'work'): void
-  work<Value>(queues: readonly Queue<Value>[], handler: Handler<Value>, options?: WorkOptions<Value>): Worker
+  work<Value, Result>(
+    queues: readonly Queue<Value, Result>[],
+    handler: Handler<Value, Result>,
+    options?: WorkOptions<Value>,
+  ): Worker
+  workBatch<Value, Result>(
+    queue: Queue<Value, Result>,
+    handler: BatchHandler<Value, Result>,
+    options: BatchOptions<Value>,
+  ): Worker
 }
 
-export class JobQueue<Value> implements Queue<Value> {
+export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
   readonly name: string
   readonly topic: string | undefined
   readonly parse: QueueOptions<Value>['parse']
@@ -222,15 +239,32 @@ export class JobQueue<Value> implements Queue<Value> {
     return findJob(this, which)
   }
 
-  retry(which: WhichJob): Promise<boolean> {
-    return retryJob(this, which)
+  retry(which: WhichJob, options: JobRetryOptions = {}): Promise<boolean> {
+    return retryJob(this, which, options)
+  }
+
+  async sendSignal(
+    to: SignalTarget,
+    name: string,
+    value?: unknown,
+    options: SignalOptions = {},
+  ): Promise<boolean> {
+    return sendSignal(this.#tracked.calls, this.codec, { to, name, value, options })
+  }
+
+  async steps(which: string | OneRun): Promise<StoredStep[]> {
+    return this.#tracked.steps(which)
+  }
+
+  watch(which: string | OneRun, options: WaitOptions = {}): AsyncIterable<WatchedJob<Result>> {
+    return this.#tracked.watch(which, options) as AsyncIterable<WatchedJob<Result>>
   }
 
   remove(which: WhichJob): Promise<boolean> {
     return removeJob(this, which)
   }
 
-  children<Result>(which: string | OneRun): ChildList<Result> {
+  children<OfChild>(which: string | OneRun): ChildList<OfChild> {
     return this.#tracked.children(which)
   }
 
@@ -282,8 +316,8 @@ export class JobQueue<Value> implements Queue<Value> {
     return this.#tracked.log(which)
   }
 
-  async result<Result>(which: string | OneRun, options: WaitOptions = {}): Promise<Result> {
-    return this.#tracked.result(which, options) as Promise<Result>
+  async result<Returned>(which: string | OneRun, options: WaitOptions = {}): Promise<Returned> {
+    return this.#tracked.result(which, options) as Promise<Returned>
   }
 
   async events(options: EventOptions = {}): Promise<AsyncIterable<JobEvent>> {
@@ -294,8 +328,12 @@ export class JobQueue<Value> implements Queue<Value> {
     return countJobs(this)
   }
 
-  work(handler: Handler<Value>, options: WorkOptions<Value> = {}): Worker {
-    return this.shared.work([this], handler, options)
+  work(handler: Handler<Value, Result>, options: WorkOptions<Value> = {}): Worker {
+    return this.shared.work<Value, Result>([this], handler, options)
+  }
+
+  workBatch(handler: BatchHandler<Value, Result>, options: BatchOptions<Value> = {}): Worker {
+    return this.shared.workBatch<Value, Result>(this, handler, options)
   }
 }
 

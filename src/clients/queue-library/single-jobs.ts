@@ -3,19 +3,33 @@
 import type { FindJobQuery } from '../../shared/protocol/rest/one-job-schemas.ts'
 import type { Pending } from '../../shared/protocol/rest/pending-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import { checkedName, shown } from './checks.ts'
+import { checked, checkedName, shown } from './checks.ts'
 import { invalid, type QueueError } from './errors.ts'
 import { askQueue, infoOf, type NamedQueue } from './job-info.ts'
 import { nameOf } from './jobs/status-client.ts'
-import type { FlowJob, Job, JobCounts, JobInfo, OneRun, TrackedCounts, WhichJob } from './types.ts'
+import type {
+  FlowJob,
+  Job,
+  JobCounts,
+  JobInfo,
+  JobRetryOptions,
+  OneRun,
+  TrackedCounts,
+  WhichJob,
+} from './types.ts'
 
 export async function findJob<Value>(queue: NamedQueue, which: WhichJob): Promise<JobInfo<Value> | null> {
   const [job] = (await askQueue(queue, routes.findJobAtStorage, { query: positionOf(which) })).jobs
   return job === undefined ? null : infoOf(job, queue.codec)
 }
 
-export async function retryJob(queue: NamedQueue, which: WhichJob): Promise<boolean> {
-  return onceApplied(queue, await askQueue(queue, routes.retryJobAtStorage, { body: positionOf(which) }))
+export async function retryJob(
+  queue: NamedQueue,
+  which: WhichJob,
+  options: JobRetryOptions,
+): Promise<boolean> {
+  const body = { ...positionOf(which), ...(checked('retry', options).resetsSteps && { resetsSteps: true }) }
+  return onceApplied(queue, await askQueue(queue, routes.retryJobAtStorage, { body }))
 }
 
 export async function removeJob(queue: NamedQueue, which: WhichJob): Promise<boolean> {

@@ -42,17 +42,21 @@ function withHeaders(all: readonly Descendant[], shown: SendTrace['jobs']): Desc
   return all.map((child, i) => ({ ...child, headers: listed(shown[i]!.headers) }))
 }
 
-/** `waitFor` begins to add the children of a `WaitFor`. It is called within the subscriber's context, so they belong to the attempt's trace. */
+/**
+ * `waitFor` begins to add the children of a `WaitFor`. It is called within the subscriber's context, so they belong to the attempt's trace.
+ * `suspension` resolves when the handler waits, and so will never return.
+ */
 export function traceAttempt<Value>(
   job: Job<Value>,
   handler: Handler<Value>,
   waitFor: (thrown: WaitFor) => Promise<unknown>,
+  suspension: () => Promise<void>,
 ): unknown {
   if (!attempts.hasSubscribers) return handler(job)
   let waiting: WaitFor | undefined
   const own: Handler<unknown> = async given => {
     try {
-      return await handler(given as Job<Value>)
+      return await Promise.race([suspension(), handler(given as Job<Value>)])
     } catch (thrown) {
       if (!(thrown instanceof WaitFor)) throw thrown
       waiting = thrown

@@ -35,14 +35,18 @@ export type TlsOptions = {
 
 export interface Connection extends AsyncDisposable {
   /** Names a queue. Nothing is sent until it is used. */
-  queue<Value = unknown>(name: string, options?: QueueOptions<Value>): Queue<Value>
+  queue<Value = unknown, Result = unknown>(name: string, options?: QueueOptions<Value>): Queue<Value, Result>
   /** Creates a queue as `dmq queue create` does. Of one that exists it changes only the given settings, so every process may call it at its start. */
-  createQueue<Value = unknown>(
+  createQueue<Value = unknown, Result = unknown>(
     name: string,
     settings?: QueueSettings & QueueOptions<Value>,
-  ): Promise<Queue<Value>>
+  ): Promise<Queue<Value, Result>>
   /** Runs the jobs of several queues with one concurrency. A free slot goes to the first queue that has a job, so later ones may starve. */
-  work<Value>(queues: readonly Queue<Value>[], handler: Handler<Value>, options?: WorkOptions<Value>): Worker
+  work<Value, Result = unknown>(
+    queues: readonly Queue<Value, Result>[],
+    handler: Handler<Value, NoInfer<Result>>,
+    options?: WorkOptions<Value>,
+  ): Worker
   /** Stops all workers, waits for the sends that are under way, and closes the sockets. */
   close(options?: StopOptions): Promise<void>
 }
@@ -121,12 +125,19 @@ export type QueueSettings = {
   readonly jobBytesMax?: number | undefined
 }
 
-export interface Queue<Value> {
+/** `Value`: of its jobs. `Result`: what their handlers return. */
+export interface Queue<Value, Result = unknown> {
   readonly name: string
   /** Resolves with the id of the job when all in-sync replicas have it. Throws a `QueueError`. */
-  send(value: Value, options?: SendOptions): Promise<string>
+  send<Child extends NewChild = NewChild>(
+    value: Value,
+    options?: SendOptions & WithChildren<Child, Value>,
+  ): Promise<string>
   /** Sends the jobs in their order, and resolves with their ids. It is not atomic: the error has an outcome for each. */
-  sendMany(jobs: Iterable<NewJob<Value>>, options?: Pick<SendOptions, 'signal'>): Promise<string[]>
+  sendMany<Child extends NewChild = NewChild>(
+    jobs: Iterable<NewJob<Value> & WithChildren<Child, Value>>,
+    options?: Pick<SendOptions, 'signal'>,
+  ): Promise<string[]>
   /** Writes an event to the queue's topic, for all its queues and consumers. It is stored once, also if its request is retried. Null writes a tombstone. */
   publish(value: Value | null, options?: PublishOptions): Promise<Published>
   /** Makes new jobs of events that this queue has read. Resolves with the number of offsets that it will read again. */
@@ -145,14 +156,20 @@ export interface Queue<Value> {
   runNow(name: string): Promise<void>
   /** Finds a job. Of several with one id, an unfinished one comes first, and then the newest. Null: there is none. */
   job(which: WhichJob): Promise<JobInfo<Value> | null>
-  /** Runs a job now that is dead, in a backoff, or scheduled. A parent first runs its failed descendants again. Resolves with false if it is in another state. */
-  retry(which: WhichJob): Promise<boolean>
+  /** Runs a job now that is dead, in a backoff, or scheduled. A parent first runs its failed descendants again. Resolves with false if it is in another state, or waits for a signal. */
+  retry(which: WhichJob, options?: JobRetryOptions): Promise<boolean>
+  /** Sends a signal to a job, or to the first job of a key that waits for it. Resolves with true if one was waiting, and with false if it is kept. A completed job refuses it. */
+  sendSignal(to: SignalTarget, name: string, value?: unknown, options?: SignalOptions): Promise<boolean>
+  /** Resolves with the stored steps of a job, the oldest first. */
+  steps(which: string | OneRun): Promise<StoredStep[]>
+  /** Follows one job, also one that is not sent yet, until it is completed or dead. A slow loop gets only the latest state. Fails with `JOB_REMOVED`. */
+  watch(which: string | OneRun, options?: WaitOptions): AsyncIterable<WatchedJob<Result>>
   /** Finishes a job without running it; the signal of a running one aborts. Its descendants go too. Resolves with false if there is none. */
   remove(which: WhichJob): Promise<boolean>
   /** Lists jobs. Await it for one page, or go through all with `for await`. A value of over 1 KiB is left out; `job` has it. */
   jobs(filter?: JobFilter): JobList<Value>
   /** Lists the children of a job, with their results. */
-  children<Result = unknown>(which: string | OneRun): ChildList<Result>
+  children<OfChild = unknown>(which: string | OneRun): ChildList<OfChild>
   /** Resolves with a job and up to 200 of its descendants, each behind its parent. Empty: there is no such job. */
   flow(which: string | OneRun): Promise<FlowJob[]>
   /** Removes the unfinished descendants of a job, also running ones. The job fails unless it has finished. Resolves with false if it has no children. */
@@ -172,11 +189,13 @@ export interface Queue<Value> {
   /** Resolves with the lines that a job has logged, the oldest first. */
   log(which: string | OneRun): Promise<string[]>
   /** Waits for a job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `RESULT_NOT_STORED`, `UNKNOWN_JOB` or `ABORTED`. */
-  result<Result = unknown>(which: string | OneRun, options?: WaitOptions): Promise<Result>
+  result<Returned extends Result = Result>(which: string | OneRun, options?: WaitOptions): Promise<Returned>
   /** Follows what happens to the jobs. No event after it has resolved is missed without a `gap`. */
   events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
-  work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
+  work(handler: Handler<Value, Result>, options?: WorkOptions<Value>): Worker
+  /** Runs the handler for several jobs at once. To return accepts them, and to throw fails them, except those that it has decided one by one. */
+  workBatch(handler: BatchHandler<Value, Result>, options?: BatchOptions<Value>): Worker
 }
 
 export type PublishOptions = Pick<SendOptions, 'key' | 'headers' | 'signal'>
@@ -260,6 +279,27 @@ export type NewChild = Omit<SendOptions, 'signal' | 'onDuplicate' | 'track'> & {
    */
   readonly ifFailed?: 'failParent' | 'wait' | 'ignore' | 'runParent' | undefined
 }
+
+/** Children whose values are checked against the types of their queues. `Usual`: the type of their parent's queue. */
+export type Children<Child, Usual> = Iterable<Child> & NoInfer<Iterable<CheckedChild<Child, Usual>>>
+
+/** A child that names its queue by a text is not checked. */
+export type CheckedChild<Child, Usual> = Child extends { readonly queue: Queue<infer Value, infer _> }
+  ? ChildOf<Child, Value> & { readonly queue: Child['queue'] }
+  : Child extends { readonly queue?: undefined; readonly value: unknown }
+    ? ChildOf<Child, Usual> & { readonly queue?: undefined }
+    : NewChild & Pick<Child, 'queue' & keyof Child>
+
+export type ChildOf<Child, Value> = Omit<NewChild, 'queue' | 'value' | 'children'> & {
+  readonly value: Value
+  readonly children?:
+    | Iterable<
+        Child extends { readonly children: Iterable<infer Below> } ? CheckedChild<Below, Value> : NewChild
+      >
+    | undefined
+}
+
+export type WithChildren<Child, Usual> = { readonly children?: Children<Child, Usual> | undefined }
 
 export type Child<Result = unknown> = {
   readonly queue: string
@@ -371,6 +411,8 @@ export type JobInfo<Value> = {
     readonly worker: string | null
     readonly reason: string
   }[]
+  /** Only a scheduled job has it whose handler sleeps, or waits for a signal. */
+  readonly waitsFor?: JobWait
   /** Only a blocked job has it. */
   readonly blockedBy?: 'key' | 'children'
   /** Only a child has it. */
@@ -436,6 +478,7 @@ export type JobCounts = {
   readonly retrying: number
   /** By their keys, or by their children. */
   readonly blocked: number
+  /** With those that sleep, or wait for a signal. */
   readonly scheduled: number | null
   /** Jobs that have succeeded, and are still kept. */
   readonly completed: number | null
@@ -490,8 +533,8 @@ export type KeyInfo = {
   readonly lastFailure?: { readonly at: number; readonly reason: string }
   /** How long its next job has been due. */
   readonly oldestMs: number
-  /** Why none of its jobs may begin now. `backoff`: under order by key, an earlier job is in one. */
-  readonly limitedBy: 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'dead' | null
+  /** Why none of its jobs may begin now. `backoff`: under order by key, an earlier job is in one. `wait`: one sleeps, or waits for a signal. */
+  readonly limitedBy: 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'wait' | 'dead' | null
   /** The dead job that holds it. */
   readonly heldBy?: { readonly id: string; readonly runId: string }
   /** Epoch milliseconds at which its hold ends, or its rate lets a job begin. */
@@ -586,12 +629,20 @@ export type Job<Value> = {
   log(line: string): Promise<void>
   /** Replaces the value of a job. Its next attempt gets the new one. */
   update(value: Value): Promise<void>
+  /** Runs a function, and stores its result. A later attempt gets that result, and does not run it. */
+  step<Returned>(name: string, run: () => Returned): Promise<AsJson<Awaited<Returned>>>
+  /** Frees the worker for this time, of up to a year. The handler then runs again from its start, and passes this call. */
+  sleep(name: string, time: Duration): Promise<void>
+  /** The same until a signal with this name comes. Resolves with its value, or with undefined after the timeout. */
+  waitForSignal<Signal = unknown>(name: string, options?: SignalWaitOptions): Promise<Signal | undefined>
+  /** Writes an event to a topic, once, if this run of the handler completes the job. It throws inside a step. */
+  publish(topic: string, event: NewEvent): void
   /** Null: it is no child. */
   readonly parent: { readonly queue: string; readonly id: string } | null
   /** Lists its children, with their results. */
   children<Result = unknown>(): ChildList<Result>
   /** Gives it more children, which begin at once. Those with ids that it has already are passed over. Resolves with how many are new. */
-  addChildren(children: Iterable<NewChild>): Promise<number>
+  addChildren<Child extends NewChild = NewChild>(children: Children<Child, Value>): Promise<number>
   /** How often its handler has thrown `WaitFor`. */
   readonly waits: number
   /** How often its handler has thrown `Retry` with `counts: false`, and the last reason. Null: never. */
@@ -600,12 +651,107 @@ export type Job<Value> = {
   readonly offset: number
   /** Of the record, in epoch milliseconds. */
   readonly timestamp: number
-  /** Aborts with a `QueueError`: `LOCK_LOST`, `JOB_TIMEOUT` or `WORKER_STOPPED`. Another worker may get the job then. */
+  /** Aborts with a `QueueError`: `LOCK_LOST`, `JOB_TIMEOUT` or `WORKER_STOPPED`. Another worker may get the job then. `JOB_WAITS`: this run has ended in a wait. */
   readonly signal: AbortSignal
 }
 
 /** What it returns is the result of the job. */
-export type Handler<Value> = (job: Job<Value>) => unknown
+export type Handler<Value, Result = unknown> = (job: Job<Value>) => Result | PromiseLike<Result>
+
+/** A text such as `90s`, `15m` or `3d`, or milliseconds. */
+export type Duration = string | number
+
+/** A value as it comes back from JSON. A `Date` is then a string. */
+export type AsJson<Given> = Given extends { toJSON(): infer Json }
+  ? Json
+  : Given extends object
+    ? { [Name in keyof Given]: AsJson<Given[Name]> }
+    : Given
+
+export type SignalWaitOptions = {
+  /** Default: a year. */
+  readonly timeout?: Duration | undefined
+  /** The name under which its outcome is stored. To wait for one signal again, give another. Default: that of the signal. */
+  readonly step?: string | undefined
+}
+
+/** The id of a job, one very job, or a key. */
+export type SignalTarget = string | OneRun | { readonly key: string }
+
+export type SignalOptions = {
+  /** How long it is kept for a job that does not exist yet. For one that does, it is kept until that has completed. Default: `7d`. */
+  readonly keep?: Duration | undefined
+}
+
+/** Times are epoch milliseconds. */
+export type JobWait = {
+  readonly step: string
+  /** Null: the job sleeps. */
+  readonly signal: string | null
+  readonly since: number
+  readonly until: number
+}
+
+export type StoredStep = {
+  readonly name: string
+  /** `sleep` and `signal`: it is a wait that has ended. */
+  readonly kind: 'step' | 'sleep' | 'signal'
+  /** Of the step, or the value of the signal. */
+  readonly result: unknown
+  /** In epoch milliseconds. */
+  readonly at: number
+}
+
+export type JobRetryOptions = {
+  /** True: its stored steps are deleted, so it begins anew. */
+  readonly resetsSteps?: boolean | undefined
+}
+
+export type NewEvent = {
+  /** A text. With `keySchema`, whatever fits that. */
+  readonly key?: unknown
+  /** Null writes a tombstone. */
+  readonly value: unknown
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  /** Of the value. Default: `json`. */
+  readonly format?: ValueFormat | undefined
+  /** The cluster encodes the value as Avro, Protobuf or JSON Schema: with the schema that has this id, or with the latest of the subject `TOPIC-value`. */
+  readonly schema?: 'latest' | number | undefined
+  readonly keySchema?: 'latest' | number | undefined
+  /** Of a Protobuf schema for the value. Default: its first. */
+  readonly message?: string | undefined
+}
+
+export type WatchedJob<Result> = {
+  readonly id: string
+  readonly runId: string
+  readonly phase: JobPhase
+  /** Null: its handler has told none. */
+  readonly progress: unknown
+  /** Undefined unless it has completed. */
+  readonly result: Result | undefined
+  /** How its last attempt has failed. */
+  readonly reason: string | null
+  readonly waitsFor: JobWait | null
+}
+
+export type BatchJob<Value, Result = unknown> = Omit<Job<Value>, 'sleep' | 'waitForSignal'> & {
+  /** Completes this job when the handler ends, also if that throws. */
+  succeed(result?: Result): void
+  /** Fails this job when the handler ends, as if its own handler had thrown this. */
+  fail(error: unknown): void
+}
+
+/** The jobs are in their order. What it returns is not stored. */
+export type BatchHandler<Value, Result = unknown> = (jobs: BatchJob<Value, Result>[]) => unknown
+
+/** `concurrency` counts batches, and `timeoutMs` is for a whole one. */
+export type BatchOptions<Value = unknown> = WorkOptions<Value> & {
+  /** The most jobs of a batch. Default: 100. */
+  readonly size?: number | undefined
+  /** How long a job waits at most for its batch to fill. Default: 0. */
+  readonly wait?: Duration | undefined
+}
 
 export type WorkOptions<Value = unknown> = {
   /** How many handlers run at a time. Default: 1. */
@@ -659,6 +805,8 @@ export type RetryOptions = Delay & {
   readonly holdsQueue?: boolean | undefined
   /** True: the same for the jobs with its key. */
   readonly holdsKey?: boolean | undefined
+  /** True: the stored steps of the job are deleted, so it begins anew. */
+  readonly resetsSteps?: boolean | undefined
   readonly cause?: unknown
 }
 

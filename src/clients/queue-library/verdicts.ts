@@ -1,8 +1,9 @@
+import type { PublishedEvent } from '../../shared/protocol/rest/durable-schemas.ts'
 import { checked } from './checks.ts'
 import { invalid } from './errors.ts'
 import { messageOf } from './reasons.ts'
 import { shareAcrossCopies } from './shared-class.ts'
-import type { NewChild, RetryOptions } from './types.ts'
+import type { Children, NewChild, RetryOptions } from './types.ts'
 import { delayOf } from './when.ts'
 
 /** The longest backoff of a queue. */
@@ -13,8 +14,13 @@ const VERDICT = Symbol.for('dmq.queue.verdict')
 /** What a worker says of a job. */
 export type Verdict =
   | { readonly type: 'accept' }
-  | { readonly type: 'complete'; readonly result: string }
-  | { readonly type: 'complete'; readonly resultError: string }
+  | {
+      readonly type: 'complete'
+      readonly result?: string
+      readonly resultError?: string
+      readonly events?: readonly PublishedEvent[]
+    }
+  | { readonly type: 'wait'; readonly name: string; readonly signal?: string; readonly delayMs: number }
   | { readonly type: 'reject'; readonly reason: string }
   | {
       readonly type: 'release'
@@ -23,7 +29,14 @@ export type Verdict =
       readonly counts?: boolean
       readonly holdsQueue?: boolean
       readonly holdsKey?: boolean
+      readonly resetsSteps?: boolean
     }
+
+/** Events count only if the job completes. */
+export function withEvents(verdict: Verdict, events: readonly PublishedEvent[] = []): Verdict {
+  const completes = verdict.type === 'accept' || verdict.type === 'complete'
+  return completes && events.length > 0 ? { ...verdict, type: 'complete', events } : verdict
+}
 
 /** Thrown by a handler: the job goes to the dead-letter queue with this reason, without further attempts. */
 export class Reject extends Error {
@@ -46,7 +59,7 @@ export class Retry extends Error {
     const delayMs = delayOf(options)
     if (delayMs !== undefined && delayMs > DELAY_MS_MAX)
       throw invalid(`a retry can wait for a day at most, not ${delayMs} ms; send a scheduled job instead`)
-    const { counts, holdsQueue, holdsKey } = options
+    const { counts, holdsQueue, holdsKey, resetsSteps } = options
     const hold = holdsQueue ? 'holdsQueue' : holdsKey && 'holdsKey'
     if (hold && delayMs === undefined)
       throw invalid(`${hold} needs a delay: new Retry('429', { delay: '30s', counts: false, ${hold}: true })`)
@@ -57,17 +70,18 @@ export class Retry extends Error {
         counts,
         ...(holdsQueue && { holdsQueue }),
         ...(holdsKey && { holdsKey }),
+        ...(resetsSteps && { resetsSteps }),
       },
     })
   }
 }
 
 /** Thrown by a handler: these children are added, and the job runs again when all its children have finished. It uses no attempt. */
-export class WaitFor extends Error {
+export class WaitFor<Child extends NewChild = NewChild> extends Error {
   override name = 'WaitFor'
   readonly children: Iterable<NewChild>
 
-  constructor(children: Iterable<NewChild> = []) {
+  constructor(children: Children<Child, unknown> = []) {
     super('the job waits for its children. Let this error leave the handler')
     this.children = children
   }

@@ -2,7 +2,7 @@ import { types } from 'node:util'
 import { delayIn, dueTimeIn } from '../../shared/base/due-time.ts'
 import { shown } from './checks.ts'
 import { invalid } from './errors.ts'
-import type { Delay, When } from './types.ts'
+import type { Delay, Duration, When } from './types.ts'
 
 export type Due = { readonly delayMs: number } | { readonly deliverAt: number }
 
@@ -11,6 +11,12 @@ export function delayOf({ delay, delayMs }: Delay): number | undefined {
   if (delay !== undefined && delayMs !== undefined) throw invalid('give either delay or delayMs, not both')
   const given = delay ?? delayMs
   return given === undefined ? undefined : understood(delayIn(given))
+}
+
+/** Returns milliseconds. */
+export function durationOf(what: string, given: Duration): number {
+  if (typeof given === 'string' || Number.isFinite(given)) return understood(delayIn(given))
+  throw invalid(`${what} is ${shown(given)}; expected a text such as '90s' or '3d', or milliseconds`)
 }
 
 /** Null: no time is given. Whether a time is too far ahead is for the cluster's clock to say. */

@@ -9,6 +9,7 @@ import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { Acknowledger } from './acknowledger.ts'
 import { Attempt, type AttemptParts } from './attempt.ts'
+import { Batch } from './batch.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { exactTextOf } from './exact-text.ts'
@@ -18,7 +19,7 @@ import { mayRetry, type Nodes } from './nodes.ts'
 import { Poller } from './poller.ts'
 import type { JobQueue } from './queue.ts'
 import { messageOf, reasonOf } from './reasons.ts'
-import type { Handler, Job, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
+import type { BatchHandler, Handler, Job, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
 import type { Verdict } from './verdicts.ts'
 
 /** It leaves time for the last acknowledgements within the 30 s that Kubernetes grants a pod. */
@@ -27,11 +28,18 @@ const NAME_LENGTH = 80
 
 type Source<Value> = Pick<JobQueue<Value>, 'name' | 'topic' | 'parse' | 'codec'>
 
+export type Batching<Value> = {
+  readonly handler: BatchHandler<Value>
+  readonly size: number
+  readonly waitMs: number
+}
+
 type Parts<Value> = {
   readonly nodes: Nodes
   /** The most urgent first. */
   readonly queues: readonly Source<Value>[]
-  readonly handler: Handler<Value>
+  /** Batches are of one queue. */
+  readonly handler: Handler<Value> | Batching<Value>
   readonly callsOf: (queue: string) => JobCalls
 }
 
@@ -51,7 +59,13 @@ export class QueueWorker<Value> implements Worker {
   readonly #prefetch: number
   readonly #onError: NonNullable<WorkOptions<Value>['onError']>
   readonly #poller: Poller
-  readonly #running = new Set<Attempt<Value>>()
+  /** Each with its batch, if the worker has those. */
+  readonly #running = new Map<Attempt<Value>, Batch<Value> | null>()
+  /** Without batches, each job takes a slot. With them, each batch does. */
+  readonly #handler: Parts<Value>['handler']
+  #batches = 0
+  /** Set while jobs wait for a batch to fill. */
+  #gathering: { readonly timer: NodeJS.Timeout | undefined; isOver: boolean } | null = null
   /** The asynchronous context of the caller of `work`. */
   readonly #context = new AsyncResource('dmq.worker')
   /** Ends all requests and timers. */
@@ -75,6 +89,7 @@ export class QueueWorker<Value> implements Worker {
       onError,
     } = options
     this.#nodes = nodes
+    this.#handler = handler
     // `leave` and repeats go by the name, so no two workers may share one.
     this.#name = `${name.slice(0, NAME_LENGTH)}-${randomUUID().slice(0, 8)}`
     this.#concurrency = concurrency
@@ -93,7 +108,6 @@ export class QueueWorker<Value> implements Worker {
         acknowledger: new Acknowledger({ ...common, queue }),
         attemptParts: {
           queue,
-          handler,
           parse,
           codec,
           timeoutMs,
@@ -143,7 +157,7 @@ export class QueueWorker<Value> implements Worker {
 
   /** The most jobs that it holds, running or prefetched. */
   get #capacity(): number {
-    return this.#concurrency + this.#prefetch
+    return this.#concurrency * (typeof this.#handler === 'function' ? 1 : this.#handler.size) + this.#prefetch
   }
 
   get #takesJobs(): boolean {
@@ -217,32 +231,77 @@ export class QueueWorker<Value> implements Worker {
     // An attempt may end before `run` returns.
     if (this.#isFilling) return
     this.#isFilling = true
-    for (const { prefetched } of this.#lanes)
-      for (const attempt of prefetched) {
-        if (!this.#takesJobs) attempt.giveBack()
-        else if (this.#running.size < this.#concurrency) this.#begin(attempt, prefetched)
-        else break
-      }
+    const handler = this.#handler
+    for (const { prefetched } of this.#lanes) {
+      if (typeof handler !== 'function') this.#beginBatches(prefetched, handler)
+      else
+        for (const attempt of prefetched) {
+          if (this.#running.size >= this.#concurrency || !this.#takesJobs) break
+          prefetched.delete(attempt)
+          this.#running.set(attempt, null)
+          this.#begin(attempt, handler)
+        }
+    }
+    // A handler that has just begun may have paused its worker.
+    if (!this.#takesJobs)
+      for (const { prefetched } of this.#lanes) for (const attempt of prefetched) attempt.giveBack()
+    if (this.#gathering !== null && this.#lanes[0]!.prefetched.size === 0) {
+      clearTimeout(this.#gathering.timer)
+      this.#gathering = null
+    }
     this.#isFilling = false
   }
 
-  #begin(attempt: Attempt<Value>, prefetched: Set<Attempt<Value>>): void {
-    prefetched.delete(attempt)
-    this.#running.add(attempt)
+  #beginBatches(prefetched: Set<Attempt<Value>>, { handler, size, waitMs }: Batching<Value>): void {
+    if (prefetched.size > 0) this.#gathering ??= this.#gather(waitMs)
+    while (
+      this.#batches < this.#concurrency &&
+      this.#takesJobs &&
+      prefetched.size >= (this.#gathering?.isOver ? 1 : size)
+    ) {
+      const attempts = prefetched.values().take(size).toArray()
+      const batch = new Batch(attempts, handler)
+      this.#batches += 1
+      for (const attempt of attempts) {
+        prefetched.delete(attempt)
+        this.#running.set(attempt, batch)
+      }
+      for (const attempt of attempts) this.#begin(attempt, job => batch.join(attempt, job))
+    }
+  }
+
+  #gather(waitMs: number): { readonly timer: NodeJS.Timeout | undefined; isOver: boolean } {
+    const end = (): void => {
+      this.#gathering!.isOver = true
+      this.#fill()
+    }
+    return { timer: waitMs === 0 ? undefined : setTimeout(end, waitMs), isOver: waitMs === 0 }
+  }
+
+  #begin(attempt: Attempt<Value>, handler: Handler<Value>): void {
     // This code runs in the context of the job that ended last. No store of an AsyncLocalStorage may pass from there to the next.
     this.#context
       .runInAsyncScope(() => new AsyncResource('dmq.job'))
-      .runInAsyncScope(() => void attempt.run(() => this.#takesJobs))
+      .runInAsyncScope(() => void attempt.run(() => this.#takesJobs, handler))
   }
 
   #ended({ acknowledger, prefetched }: Lane<Value>, attempt: Attempt<Value>, verdict: Verdict): void {
+    const batch = this.#running.get(attempt)
     const hasBegun = this.#running.delete(attempt)
+    batch?.leave(attempt)
+    if (batch?.isEmpty) this.#batches -= 1
     prefetched.delete(attempt)
     const onLost = (): void => {
       if (hasBegun) attempt.lose('when its outcome arrived, the job was dead, purged, or with another worker')
     }
     const { receipt, status } = attempt.record
-    acknowledger.add({ receipt, verdict, isChild: status.parent !== undefined, onLost })
+    acknowledger.add({
+      receipt,
+      verdict,
+      isChild: status.parent !== undefined,
+      onLost,
+      onRefused: reason => attempt.refused(reason),
+    })
     if (verdict.type === 'release' && (verdict.holdsQueue || verdict.holdsKey)) {
       const key = exactTextOf(attempt.record.key)
       const held = [...prefetched].filter(
@@ -272,7 +331,7 @@ export class QueueWorker<Value> implements Worker {
   #endGrace(): void {
     this.#stopTimers.push(setTimeout(() => this.#end(), this.#nodes.timeoutMs))
     this.#poller.hangUp()
-    for (const attempt of this.#running) attempt.giveBack()
+    for (const attempt of this.#running.keys()) attempt.giveBack()
   }
 
   /** Gives back the jobs of a receive whose answer never arrived. Without this they would wait for their locks to end. */

@@ -151,6 +151,16 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     '1: jobs are available, and as many run as the queue allows.',
     ({ limitedBy }) => Number(limitedBy === 'running'),
   )
+  ofEach(
+    'dmq_queue_suspended_jobs',
+    'Scheduled jobs that sleep, or wait for a signal.',
+    ({ ofStatuses }) => ofStatuses?.suspended ?? 0,
+  )
+  ofEach(
+    'dmq_queue_unwritten_events',
+    'Events that completed jobs have published, and that are not in their topics yet.',
+    ({ ofStatuses }) => ofStatuses?.outbox?.count ?? 0,
+  )
   ofEach('dmq_queue_paused', '1: the queue is paused.', ({ isPaused }) => Number(isPaused))
   ofEach(
     'dmq_queue_limited',

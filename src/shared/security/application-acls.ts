@@ -12,6 +12,8 @@ export type Application = {
   readonly work?: readonly string[]
   /** Queues whose jobs it looks up, lists, counts, retries, removes and purges, dead and scheduled ones too. */
   readonly manage?: readonly string[]
+  /** Queues whose jobs and results it reads, and in which it changes nothing. */
+  readonly watch?: readonly string[]
   /** By queue, the topic that it reads, if that has another name. */
   readonly topicsOfQueues?: ReadonlyMap<string, string> | undefined
   /** Left out: its own name, if it consumes. */
@@ -46,6 +48,7 @@ export function applicationAcls(principal: string, application: Application, isL
     send = [],
     work = [],
     manage = [],
+    watch = [],
     topicsOfQueues,
     groups,
     transactionalIds,
@@ -64,15 +67,17 @@ export function applicationAcls(principal: string, application: Application, isL
     queues.map(queue => (!isLiteral && queue.endsWith(EVERY) ? queue : scheduleNameOf(queue)))
   const topicsOf = (queues: readonly string[]): string[] =>
     queues.map(queue => topicsOfQueues?.get(queue) ?? queue)
-  const letters = manage
+  const reads = [...manage, ...watch]
+  const letters = reads
     .filter(queue => isLiteral || queue !== EVERY)
     .map(queue => `${USUAL_LETTER_PREFIX}${queue}`)
   return [
     ...rules('WRITE', 'TOPIC', [...new Set([...produce, ...send, ...schedulesOf([...send, ...manage])])]),
     ...rules('READ', 'TOPIC', [
-      ...new Set([...consume, ...topicsOf([...work, ...manage]), ...schedulesOf(manage), ...letters]),
+      ...new Set([...consume, ...topicsOf([...work, ...reads]), ...schedulesOf(reads), ...letters]),
     ]),
     ...rules('READ', 'GROUP', [...new Set([...work, ...manage])]),
+    ...rules('DESCRIBE', 'GROUP', watch),
     ...rules('READ', 'GROUP', groups, consume.length > 0),
     ...rules('WRITE', 'TRANSACTIONAL_ID', transactionalIds, produce.length > 0),
   ]

@@ -2,6 +2,7 @@ import { type History, lineOf, tickOf } from '../history.ts'
 import { DATA } from './data.ts'
 import { DEAD } from './dead.ts'
 import { DONE } from './done.ts'
+import { ONCE } from './durable.ts'
 import { EFFECT } from './effect.ts'
 import { Facts } from './facts.ts'
 import { GONE } from './gone.ts'
@@ -32,6 +33,7 @@ export const LAWS: readonly Law[] = [
   INDEPENDENCE,
   DATA,
   EFFECT,
+  ONCE,
 ]
 
 export type Found = Breach & { readonly law: Law; readonly clause: string }

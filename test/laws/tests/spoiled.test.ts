@@ -20,6 +20,35 @@ const names = (prefix: string, length: number) => Array.from({ length }, (_, i) 
 
 /** `bad`: whether to spoil it. */
 const STORIES: Record<string, (story: Story, bad: boolean) => unknown> = {
+  storedStepStaysDone: (s, bad) =>
+    s.durable(
+      { what: 'stepBegun', job: 'a' },
+      { what: bad ? 'stepStored' : 'stepBegun', job: 'a' },
+      { what: 'stepBegun', job: 'a' },
+    ),
+  signalReachesOneJob: (s, bad) =>
+    s.durable(
+      { what: 'signalSent', to: 'k', value: '1' },
+      ...['a', bad ? 'b' : 'a'].map(job => ({ what: 'signalGot', job, key: 'k', value: '1' })),
+    ),
+  signalIsNotLost: (s, bad) =>
+    s.durable(
+      { what: 'signalSent', to: 'k', value: '1' },
+      { what: 'end', jobs: [{ job: 'a', key: bad ? 'k' : 'other', state: 'scheduled', waits: true }] },
+    ),
+  eventComesWithCompletion: (s, bad) =>
+    s.durable(
+      ...['0-0', bad ? '0-1' : '0-0'].map(runId => ({
+        what: 'batch',
+        events: [{ job: 'a', key: 'k', runId }],
+      })),
+      { what: 'end', jobs: [{ job: 'a', key: 'k', state: 'completed', waits: false }] },
+    ),
+  batchKeepsLimits: (s, bad) =>
+    s.durable({
+      what: 'batch',
+      events: ['k', bad ? 'k' : 'other'].map((key, i) => ({ job: `${i}`, key, runId: `0-${i}` })),
+    }),
   flowIsChangedAtOnce: (s, bad) =>
     s
       .send('a a/0')

@@ -72,6 +72,11 @@ export class Story {
     return this
   }
 
+  durable(...facts: object[]): this {
+    for (const fact of facts) this.events.push({ type: 'durable', at: ++this.#tick, ...fact } as Event)
+    return this
+  }
+
   /** They run one after the other. */
   run(names: string, outcome: Outcome = 'succeeded', more: Partial<Run> = {}): this {
     for (const job of names.split(' ')) {

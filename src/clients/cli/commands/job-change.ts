@@ -18,7 +18,12 @@ import type { Session } from '../session.ts'
 import { idOrRunOf, jobCommand, runOption, typedJob, whichOf } from './job-show.ts'
 
 type Action = 'retry' | 'remove'
-type Flags = DeadFilter & { readonly state?: StateFilter; readonly dryRun?: boolean; readonly yes?: boolean }
+type Flags = DeadFilter & {
+  readonly state?: StateFilter
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  readonly resetSteps?: boolean
+}
 
 export function retryCommand(group: Command): void {
   const description =
@@ -26,6 +31,7 @@ export function retryCommand(group: Command): void {
   const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
   matchOptions(jobCommand(group, 'retry', description, ...examples))
     .option('--dry-run', 'count the jobs that match, and change nothing')
+    .option('--reset-steps', 'for one job: delete its stored steps, so that it begins anew')
     .action(
       onQueue<Flags>((session, groupId, flags, command) => change('retry', session, groupId, flags, command)),
     )
@@ -84,6 +90,7 @@ async function change(
     )
   if (!isOfMany && dryRun)
     command.error('error: --dry-run counts the jobs that match. For one job, dmq job show tells its state')
+  if (isOfMany && flags.resetSteps) command.error('error: --reset-steps is for one job')
   if (!isOfMany) return changeOne(action, session, groupId, command)
   if (phasesToChange(action, state ?? 'all').length === 0)
     command.error(`error: only scheduled, retrying and dead jobs can be retried; the state is ${state}`)
@@ -130,10 +137,12 @@ async function changeOne(action: Action, session: Session, groupId: string, comm
   const { client, print } = session
   const [route, textOf] =
     action === 'retry' ? [routes.retryJob, retriedText] : [routes.removeJob, removedText]
-  const changing = client.call(route, { params: { groupId }, body: whichOf(command) })
+  const body = { ...whichOf(command), ...(command.opts<Flags>().resetSteps && { resetsSteps: true }) }
+  const changing = client.call(route, { params: { groupId }, body })
   const changed = await onceApplied(session, groupId, await changing)
   const { job, isChanged } = changed
-  const what = isChanged ? textOf(job) : `is ${job.phase}, so there is nothing to ${action}`
+  const why = job.status.wait ? 'waits for a signal, which dmq job signal sends' : `is ${job.phase}`
+  const what = isChanged ? textOf(job) : `${why}, so there is nothing to ${action}`
   print(changed, () => `job ${printable(typedJob(command))} ${what}`)
 }
 

@@ -5,7 +5,7 @@ import { nameOfStatus } from '../../../shared/protocol/rest/found-job.ts'
 import type { FoundJobs, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName } from '../arguments.ts'
-import { flowText, foundText } from '../queues/job-texts.ts'
+import { flowText, foundText, stepsText } from '../queues/job-texts.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import type { Session } from '../session.ts'
 
@@ -56,7 +56,11 @@ export function typedJob(command: Command): string {
 }
 
 export function showCommand(group: Command): void {
-  jobCommand(group, 'show', 'find a job, and show its state, attempts, failures, result and flow').action(
+  jobCommand(
+    group,
+    'show',
+    'find a job, and show its state, attempts, failures, result, steps and flow',
+  ).action(
     onQueue(async (session, groupId, _flags, command) => {
       const found = await findJobs(
         { ...session, client: session.verbatim },
@@ -69,8 +73,19 @@ export function showCommand(group: Command): void {
         parent &&
         (await session.client.call(routes.showFlow, { params: { groupId }, query: nameOfStatus(parent) }))
           .jobs
-      session.print({ ...found, ...(flow && { flow }) }, () =>
-        [foundText(printableValue(found), Date.now()), ...(flow ? [flowText(flow)] : [])].join('\n\n'),
+      const stepped = found.jobs.find(({ status }) => status.stepCount)?.status
+      const { steps } = stepped
+        ? await session.verbatim.call(routes.readTrackedJobs, {
+            params: { groupId },
+            body: { steps: nameOfStatus(stepped) },
+          })
+        : {}
+      session.print({ ...found, ...(steps && { steps }), ...(flow && { flow }) }, () =>
+        [
+          foundText(printableValue(found), Date.now()),
+          ...(steps ? [stepsText(printableValue(steps))] : []),
+          ...(flow ? [flowText(flow)] : []),
+        ].join('\n\n'),
       )
     }),
   )

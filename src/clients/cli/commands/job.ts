@@ -5,6 +5,7 @@ import { eventsCommand, logCommand } from './job-reports.ts'
 import { rescheduleCommand } from './job-reschedule.ts'
 import { sendCommand } from './job-send.ts'
 import { showCommand } from './job-show.ts'
+import { signalCommand } from './job-signal.ts'
 import { waitCommand } from './job-wait.ts'
 
 export function job(program: Command): void {
@@ -13,6 +14,7 @@ export function job(program: Command): void {
   listCommand(group)
   showCommand(group)
   retryCommand(group)
+  signalCommand(group)
   removeCommand(group)
   cancelFlowCommand(group)
   rescheduleCommand(group)

@@ -190,17 +190,23 @@ function remove(group: Command): void {
     'orders --keep-topics --yes',
   )
     .option('--keep-topics', 'keep its topic and its dead letters')
+    .option('--drop-events', 'also if its jobs have published events that are not written yet')
     .option('--yes', 'do it')
     .action(
-      onQueue<{ readonly keepTopics?: boolean; readonly yes?: boolean }>(
-        async ({ client, print }, groupId, { keepTopics, yes = false }, command) => {
-          const query = { keepTopics, validateOnly: !yes }
+      onQueue<{ readonly keepTopics?: boolean; readonly dropEvents?: boolean; readonly yes?: boolean }>(
+        async ({ client, print }, groupId, { keepTopics, dropEvents, yes = false }, command) => {
+          const query = { keepTopics, dropsEvents: dropEvents, validateOnly: !yes }
           const answer = await client.call(routes.deleteQueue, { params: { groupId }, query })
           const { deletedTopics: gone, keptTopics: kept } = answer
           const lines = [
             `queue ${printable(typedName(command))} ${yes ? 'is' : 'would be'} deleted`,
             ...(gone.length === 0 ? [] : [`with all records of: ${gone.join(', ')}`]),
             ...(kept.length === 0 ? [] : [`topics that stay: ${kept.join(', ')}`]),
+            ...(answer.unwrittenEvents
+              ? [
+                  `published events that are not written, which takes --drop-events: ${answer.unwrittenEvents}`,
+                ]
+              : []),
             ...(answer.spared ?? []).map(sparedText),
             ...flowSentences(answer.flows, printable),
             ...(yes ? [] : ['', UNCHANGED]),

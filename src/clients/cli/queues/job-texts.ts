@@ -2,6 +2,7 @@ import { counted } from '../../../shared/base/counted.ts'
 import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import type { JobStep } from '../../../shared/protocol/rest/durable-schemas.ts'
 import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
 import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
@@ -10,6 +11,7 @@ import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/res
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../shared/protocol/rest/texts/flow-text.ts'
+import { stepOutcomeText, waitText } from '../../../shared/protocol/rest/texts/step-text.ts'
 import { sheet, table } from '../table.ts'
 import { cell, ID_LENGTH } from './queue-texts.ts'
 
@@ -55,6 +57,7 @@ function jobText(
     ['id', id],
     ['name', name],
     ['state', status.children?.isWaiting ? 'blocked by its children' : (PHASE_TEXTS[phase] ?? phase)],
+    ['waits for', cell(waitText(status), VALUE_LENGTH)],
     ['holds its key', status.holdsKey ? 'until it is retried or removed' : null],
     ['parent', status.parent ? `${status.parent.id} in ${status.parent.queue}` : null],
     ['priority', status.priority || null],
@@ -85,6 +88,18 @@ function jobText(
     ['value', cell(record?.value, VALUE_LENGTH)],
   ]
   return sheet(rows.filter(([, text]) => text !== null))
+}
+
+export function stepsText(steps: readonly JobStep[]): string {
+  return table(
+    ['STEP', 'OUTCOME', 'AT', 'RESULT'],
+    steps.map(step => [
+      cell(step.name, ID_LENGTH),
+      stepOutcomeText(step),
+      timeText(step.at),
+      cell(step.result, 200),
+    ]),
+  )
 }
 
 export function flowText(jobs: readonly FlowJob[]): string {
@@ -121,6 +136,7 @@ const COLUMNS: Readonly<Record<string, (job: FoundJob) => string | number | null
   ATTEMPTS: ({ attempts }) => attempts,
   SENT: ({ sentAt }) => timeText(sentAt),
   DUE: ({ dueAt }) => timeText(dueAt),
+  'WAITS FOR': ({ status }) => cell(waitText(status)),
   FINISHED: ({ status, diedAt }) => timeText(diedAt ?? status.finishedAt ?? null),
   WORKER: ({ worker }) => worker,
   PROGRESS: ({ status }) => cell(status.progress, 30),

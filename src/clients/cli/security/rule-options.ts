@@ -17,6 +17,7 @@ export type RuleFlags = {
   readonly send?: string[]
   readonly work?: string[]
   readonly manage?: string[]
+  readonly watch?: string[]
   readonly topic?: string[]
   readonly group?: string[]
   readonly transactionalId?: string[]
@@ -38,13 +39,14 @@ export function applicationOptions(command: Command): Command {
       several,
     )
     .option('--consume <topic>', 'it reads this topic', several)
-    .option('--send <queue>', 'it sends jobs to this queue, schedules and cancels them', several)
+    .option('--send <queue>', 'it sends jobs and signals to this queue, schedules and cancels jobs', several)
     .option('--work <queue>', 'it runs the jobs of this queue', several)
     .option(
       '--manage <queue>',
       'it looks up, lists, counts, retries, removes and purges any job of this queue',
       several,
     )
+    .option('--watch <queue>', 'it reads the jobs and results of this queue, and changes nothing', several)
     .option(
       '--group <group>',
       "its consumer group, or with 'billing-*' all that begin so (default with --consume: its own name)",
@@ -85,13 +87,13 @@ export function aclsOf(
   topicsOfQueues?: ReadonlyMap<string, string>,
 ): Acl[] {
   const { produce = [], consume = [], topic = [], cluster, operation, deny, host = EVERY, literal } = flags
-  const { send = [], work = [], manage = [] } = flags
+  const { send = [], work = [], manage = [], watch = [] } = flags
   const { group = deny ? [] : undefined, transactionalId = deny ? [] : undefined } = flags
   if (operation === undefined && (topic.length > 0 || cluster))
     command.error('error: --topic and --cluster need --operation; --produce and --consume do not')
-  if (operation !== undefined && [produce, consume, send, work, manage].flat().length > 0)
+  if (operation !== undefined && [produce, consume, send, work, manage, watch].flat().length > 0)
     command.error(
-      'error: --operation goes with --topic; --produce, --consume, --send, --work and --manage say theirs',
+      'error: --operation goes with --topic; --produce, --consume, --send, --work, --manage and --watch say theirs',
     )
   // Earlier releases stored any host, and such a rule must be removable.
   const fault = command.name() === 'remove' ? null : hostFault(host)
@@ -99,7 +101,9 @@ export function aclsOf(
 
   const illegal = literal
     ? undefined
-    : [...produce, ...consume, ...send, ...work, ...manage, ...topic].find(name => !/^[\w.-]*\*?$/.test(name))
+    : [...produce, ...consume, ...send, ...work, ...manage, ...watch, ...topic].find(
+        name => !/^[\w.-]*\*?$/.test(name),
+      )
   if (illegal !== undefined)
     command.error(
       `error: no topic can have the name ${JSON.stringify(illegal)}. Give one name in each option; a * may stand at its end`,
@@ -125,6 +129,7 @@ export function aclsOf(
         send,
         work,
         manage,
+        watch,
         topicsOfQueues,
         groups: group,
         transactionalIds: transactionalId,
@@ -137,10 +142,10 @@ export function aclsOf(
 /** Resolves with the topics of the named queues. One that does not exist yet is taken to get the topic with its name. */
 export function topicsOfQueuesIn(
   client: RestClient,
-  { work = [], manage = [], deny }: RuleFlags,
+  { work = [], manage = [], watch = [], deny }: RuleFlags,
 ): Promise<Map<string, string>> {
   // To deny one queue must not deny the others on its topic.
-  return topicsOfQueues(deny ? [] : [...work, ...manage], name =>
+  return topicsOfQueues(deny ? [] : [...work, ...manage, ...watch], name =>
     client.call(routes.describeTopic, { params: { name } }).catch(nullIfRefused),
   )
 }

@@ -19,6 +19,8 @@ type Waiter = {
   replaceableSince?: number | undefined
   /** Since it was replaced: no job that was added before this can have taken its place. */
   replacedSince?: number | undefined
+  /** Of a watcher. It hears of each status that is read, and of the end of a job that has none. It also waits for a job that is not sent yet. */
+  readonly onSeen?: (seen: JobStatus | JobEvent) => void
   readonly signal: AbortSignal | undefined
   readonly resolve: (json: string | null) => void
   readonly reject: (error: unknown) => void
@@ -27,6 +29,8 @@ type Waiter = {
   hasHadStatus?: true
   hasHadGap?: true
 }
+
+export type WatchedName = Pick<Waiter, 'id' | 'runId'>
 
 /** Waits for the results of one queue's jobs. All who wait share one request for events, which says when to read a status. */
 export class Results {
@@ -45,7 +49,10 @@ export class Results {
   }
 
   /** Resolves with the JSON of the result; null: the handler has returned none. */
-  wait(job: Pick<Waiter, 'id' | 'runId'>, signal: AbortSignal | undefined): Promise<string | null> {
+  wait(
+    job: Pick<Waiter, 'id' | 'runId' | 'onSeen'>,
+    signal: AbortSignal | undefined,
+  ): Promise<string | null> {
     return new Promise((resolve, reject) => {
       const { id } = job
       const waiter = { ...job, signal, resolve, reject, ends: [] }
@@ -74,14 +81,17 @@ export class Results {
           following.cursor === undefined ? undefined : signal,
         )
         following.cursor = next
-        const ends = events.filter(one => ENDS.includes(one.event) && this.#waiters.has(idOf(one)))
-        for (const end of ends)
-          for (const waiter of this.#waiters.get(idOf(end))!) if (isEndOf(waiter, end)) waiter.ends.push(end)
+        const changed = new Set<string>()
+        for (const event of events)
+          for (const waiter of this.#waiters.get(idOf(event)) ?? []) {
+            if (isEndOf(waiter, event)) waiter.ends.push(event)
+            if (waiter.onSeen !== undefined || ENDS.includes(event.event)) changed.add(waiter.id)
+          }
         if (hasGap)
           for (const all of this.#waiters.values()) for (const waiter of all) waiter.hasHadGap = true
         const checksAll = hasGap || performance.now() > checkedAt + RECHECK_MS
         if (checksAll) checkedAt = performance.now()
-        this.#check(checksAll ? this.#waiters.keys() : ends.map(idOf))
+        this.#check(checksAll ? this.#waiters.keys() : changed)
       }
     } catch (error) {
       if (!signal.aborted) this.failAll(error)
@@ -145,14 +155,17 @@ export class Results {
     if (waiter.runId === undefined || !isScheduled)
       waiter.replaceableSince = isScheduled ? status.addedAt : undefined
     waiter.runId = status.runId
+    waiter.onSeen?.(status)
     if (state === 'completed') this.#end(waiter, resultOf(waiter.id, status))
     else if (state === 'failed') this.#end(waiter, failure(waiter.id, failures.at(-1)?.reason))
   }
 
   async #withoutStatus(waiter: Waiter): Promise<void> {
     const { id } = waiter
+    if (waiter.onSeen !== undefined && !waiter.hasHadStatus && endOf(waiter) === undefined) return
     // The event of its end may still be on its way.
     const end = endOf(waiter) ?? (await this.#lateEnd(waiter)) ?? endOf(waiter)
+    if (end !== undefined && end.event !== 'removed') waiter.onSeen?.(end)
     if (end?.event === 'completed') return this.#end(waiter, resultOf(id, end))
     if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
     if (end === undefined && waiter.hasHadStatus && waiter.hasHadGap)

@@ -2,10 +2,19 @@ import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { checked, checkedName, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
 import { parsed } from '../job-value.ts'
-import type { ChildList, EventOptions, JobEvent, OneRun, WaitOptions } from '../types.ts'
+import type {
+  ChildList,
+  EventOptions,
+  JobEvent,
+  OneRun,
+  StoredStep,
+  WaitOptions,
+  WatchedJob,
+} from '../types.ts'
 import { childListOf } from './children.ts'
 import { type JobCalls, throughOutages } from './job-calls.ts'
-import { Results } from './results.ts'
+import { Results, type WatchedName } from './results.ts'
+import { watch } from './watch.ts'
 
 /** A queue's calls for its jobs' logs, results and events. */
 export class StatusClient {
@@ -24,11 +33,32 @@ export class StatusClient {
 
   async result(which: string | OneRun, options: WaitOptions): Promise<unknown> {
     const { signal } = checked('result', options)
-    if (typeof which !== 'object')
-      return parsed(await this.#results.wait({ id: checkedName('the id', which) }, signal))
-    // Events name a job by its id.
+    return parsed(
+      await this.#results.wait(
+        typeof which === 'object' ? await this.#runOf(which) : { id: checkedName('the id', which) },
+        signal,
+      ),
+    )
+  }
+
+  async *watch(which: string | OneRun, options: WaitOptions): AsyncGenerator<WatchedJob<unknown>> {
+    const { signal } = checked('watch', options)
+    yield* watch(
+      this.#results,
+      typeof which === 'object' ? await this.#runOf(which) : { id: checkedName('the id', which) },
+      signal,
+    )
+  }
+
+  /** Events name a job by its id. */
+  async #runOf(which: OneRun): Promise<WatchedName> {
     const { id, givenId = id } = await this.#statusOf(which)
-    return parsed(await this.#results.wait({ id: givenId, runId: which.runId }, signal))
+    return { id: givenId, runId: which.runId }
+  }
+
+  async steps(which: string | OneRun): Promise<StoredStep[]> {
+    const { steps = [] } = await this.calls.read({ steps: nameOf(which), withNamesakes: true })
+    return steps.map(step => ({ ...step, result: parsed(step.result) }))
   }
 
   children<Result>(which: string | OneRun): ChildList<Result> {

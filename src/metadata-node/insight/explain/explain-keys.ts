@@ -74,7 +74,10 @@ function fullKeys(queue: QueueRow, { full }: KnownKeys): Finding | null {
 }
 
 function isHeld({ limitedBy, blocked }: KeyView): boolean {
-  return blocked > 0 && (limitedBy === 'paused' || limitedBy === 'hold' || limitedBy === 'rate')
+  return (
+    blocked > 0 &&
+    (limitedBy === 'paused' || limitedBy === 'hold' || limitedBy === 'rate' || limitedBy === 'wait')
+  )
 }
 
 function heldKeys(queue: QueueRow, { settings, largest, oldest }: KnownKeys): Finding | null {
@@ -86,7 +89,10 @@ function heldKeys(queue: QueueRow, { settings, largest, oldest }: KnownKeys): Fi
     `${jobsWait(held, shownName(queue))} for ${count === undefined ? 'keys' : many(count, 'key')}`,
     {
       because: toldOf('KEY_BACKLOG', keys, backlogText).slice(0, KEYS_TOLD),
-      remedy: advice`${command('queue set-key', queue, [], { '--key': 'KEY', '--resume': true })} ends a pause or a hold, and --rate gives a key another rate`,
+      remedy:
+        keys.length > 0 && keys.every(({ limitedBy }) => limitedBy === 'wait')
+          ? advice`${command('job list', queue, [], { '--state': 'scheduled', '--key': 'KEY' })} shows what the first job of a key waits for`
+          : advice`${command('queue set-key', queue, [], { '--key': 'KEY', '--resume': true })} ends a pause or a hold, and --rate gives a key another rate`,
     },
   )
 }

@@ -68,6 +68,7 @@ export function explainQueue(
     ...(known.ofKeys ?? []),
     ...(known.ofFlows ?? []),
     ...letters(known),
+    ...unwrittenEvents(queue),
     ...lateSchedule(queue),
     ...refusedJobs(known),
     ...skippedRuns(queue),
@@ -85,7 +86,9 @@ export function explainQueue(
 
 /** A lack of workers is a finding only when jobs are late. But who asks sooner should hear of it too. */
 function healthyText({ queue, whyUnknown }: KnownQueue): string {
-  const has = `queue ${shownName(queue)} has ${many(queue.lag - (queue.unread ?? 0), 'unfinished job')}${andUnread(queue.unread)}`
+  const { suspended = 0 } = queue.ofStatuses ?? {}
+  const beside = suspended === 0 ? '' : `, beside ${many(suspended, 'job')} in a sleep or a wait for a signal`
+  const has = `queue ${shownName(queue)} has ${many(queue.lag - (queue.unread ?? 0), 'unfinished job')}${andUnread(queue.unread)}${beside}`
   if (whyUnknown !== undefined)
     return `${has}, and nothing is known to hold it up. But its oldest jobs were not looked at: ${whyUnknown}`
   const isIdle = queue.available > 0 && queue.running === 0
@@ -116,7 +119,8 @@ function stateText(
     blocked: status.children?.isWaiting ? 'it waits for its children' : 'it waits for its key',
   }
   const text = texts[phase] ?? `it is available for ${attempt(made + 1)}`
-  return reason ? `${text}. Its last failure: ${withoutStack(reason)}` : text
+  const setback = reason === status.postponed?.reason ? 'Its handler has put it off' : 'Its last failure'
+  return reason ? `${text}. ${setback}: ${withoutStack(reason)}` : text
 }
 
 function oldestJob(job: FoundJob, isSure: boolean, queue: QueueView): Finding {
@@ -346,6 +350,19 @@ export function unwrittenLetters(queue: QueueRow, fault: string | null): Finding
   if (fault === null) return []
   const what = `dead letters cannot be written: ${shownName(queue)} keeps ${many(queue.dying, 'dead job')} until they can`
   return [finding('LETTERS_UNWRITTEN', what, { because: [finding('LETTERS_UNWRITTEN', fault)] })]
+}
+
+export function unwrittenEvents(queue: QueueRow): Finding[] {
+  return (queue.ofStatuses?.outbox?.stuck ?? []).map(({ topic, count, reason }) =>
+    finding(
+      'EVENTS_UNWRITTEN',
+      `the jobs of ${shownName(queue)} have published ${many(count, 'event')} that ${topic ?? 'a topic'} has not taken yet`,
+      {
+        because: reason === null ? [] : [finding('EVENTS_UNWRITTEN', reason)],
+        remedy: 'the queue keeps them, and writes them in their order when that topic exists and takes them',
+      },
+    ),
+  )
 }
 
 function letters({ queue, image }: KnownQueue): Finding[] {

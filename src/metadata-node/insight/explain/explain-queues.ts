@@ -17,6 +17,7 @@ import {
   paused,
   stoppedSchedulers,
   stoppedSubscription,
+  unwrittenEvents,
   unwrittenLetters,
 } from './explain-queue.ts'
 import { type Finding, finding } from './finding.ts'
@@ -52,6 +53,7 @@ const TROUBLES: readonly Trouble[] = [
     find: queue => waitingParent(queue, PARENT_LATE_MS),
   },
   { ofMany: 'cannot write their dead letters', find: queue => unwrittenLetters(queue, queue.letterFault) },
+  { ofMany: 'cannot write the events of their jobs', find: unwrittenEvents },
   { ofMany: 'are late with their scheduled jobs', find: lateSchedule },
   { ofMany: 'are full, and refuse new jobs', find: fullSchedule },
   { ofMany: 'have a job scheduler without a next job', find: stoppedSchedulers },

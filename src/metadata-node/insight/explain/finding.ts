@@ -74,6 +74,7 @@ export type FindingCode =
   | 'FLOW_WAITS'
   | 'CHILD_WAITS'
   | 'LETTERS_UNWRITTEN'
+  | 'EVENTS_UNWRITTEN'
   | 'JOBS_DEAD'
   | 'JOBS_LOST'
   | 'RETENTION_WAITS'

@@ -38,7 +38,9 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
     ...waiting.map(topic => onTopic('ALTER_CONFIGS', topic)),
   ])
   requireNoDelayedRecords(queue, deletedTopics)
+  const unwrittenEvents = queue.ofStatuses?.outbox?.count
   const answer = {
+    ...(unwrittenEvents && { unwrittenEvents }),
     deletedTopics,
     keptTopics: keptTopics.filter(one => access.sees(onTopic('DESCRIBE', one))),
     spared: spared
@@ -53,6 +55,11 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
     }
   }
 
+  if (unwrittenEvents && call.query.dropsEvents !== true)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the jobs of ${name} have published ${counted(unwrittenEvents, 'event')} that no topic has yet. Nothing was deleted. ${commandLine('explain queue', [name])} says why. To delete the queue without them, give --drop-events`,
+    )
   const write = unkeyedWriteOf(context, call)
   const { schedule } = queue
   for (const topic of deletedTopics) {

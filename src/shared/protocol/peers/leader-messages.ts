@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { i32, text, uuid } from '../kafka/fields.ts'
+import { CheckedEvent } from '../rest/durable-schemas.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Change, ChangeResult, ChangesBody } from '../rest/job-change-schemas.ts'
 import type { JobSummary } from '../rest/job-read-schemas.ts'
@@ -46,6 +47,14 @@ const Ending = Type.Object({
   end: Type.Omit(Type.Required(Change).properties.end, ['id']),
   resultError: Type.Optional(Type.String()),
   holdsQueue: Type.Optional(Type.Boolean()),
+  /** Only a receipt brings these. A signal counts on that: no wait begins in its request. */
+  durable: Type.Optional(
+    Type.Object({
+      wait: Type.Optional(Type.Object({ name: Type.String(), signal: Type.Optional(Type.String()) })),
+      events: Type.Optional(Type.Array(CheckedEvent)),
+      resetsSteps: Type.Optional(Type.Boolean()),
+    }),
+  ),
 })
 export type Ending = Static<typeof Ending>
 export const endAttempts = toSchedule('tracked-end', { endings: Type.Array(Ending) }, Changed)

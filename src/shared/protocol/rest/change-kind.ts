@@ -19,12 +19,14 @@ export function kindOfChange(name: string, given: Given): Kind {
   switch (name) {
     case 'add':
       return onlySends(given) ? 'send' : 'manage'
+    case 'signal':
     case 'unschedule':
       return 'send'
     case 'take':
       return 'work'
     case 'attach':
     case 'end':
+    case 'step':
     case 'update':
     case 'log':
       return typeof given.lock === 'number' ? 'work' : 'manage'

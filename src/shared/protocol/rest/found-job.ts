@@ -23,7 +23,7 @@ export function lastSetbackOf(job: {
 }
 
 export function foundJobOf({ data, ...status }: JobStatus): FoundJob {
-  const isInBackoff = status.starts > 0 && status.state === 'delayed'
+  const isInBackoff = status.starts > 0 && status.state === 'delayed' && status.wait === undefined
   const isBlocked = status.children?.isWaiting || status.waitsForKey
   const phase = isBlocked ? 'blocked' : isInBackoff ? 'retrying' : PHASE_OF[status.state]
   return {

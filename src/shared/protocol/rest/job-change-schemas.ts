@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX } from '../../metadata/share-config.ts'
+import { NewSignal, NewStep } from './durable-schemas.ts'
 import { closed, Nullable } from './fields.ts'
 import {
   AnyState,
@@ -79,6 +80,8 @@ export const Change = Type.Object(
     add: optional(Add),
     end: optional(End),
     take: optional(Take),
+    step: optional(NewStep),
+    signal: optional(NewSignal),
     attach: optional(
       object(
         'gives a job more children, and leaves its state. Those that it has already are passed over. A cancelled job takes none',
@@ -147,7 +150,9 @@ export const Change = Type.Object(
           lifo,
           leavesChildren,
           resets: optional(
-            Type.Array(Type.Enum(['attempts', 'starts']), { description: 'these counts begin at 0' }),
+            Type.Array(Type.Enum(['attempts', 'starts', 'steps']), {
+              description: 'these counts begin at 0, and these steps are deleted',
+            }),
           ),
           fields: optional(Fields),
         },
@@ -257,6 +262,7 @@ export const ChangeResult = Type.Object({
   endsKey: flag(
     'true: the job is refused for now, and its queue has order by key. Send no later job of its key before it',
   ),
+  isDelivered: flag('of a signal. True: a job was waiting for it. False: it is kept'),
   cursor: optional(Type.String({ description: 'of an event that was published' })),
   ids: optional(Type.Array(Type.String(), { description: 'of the jobs that were moved or removed' })),
   error: optional(

@@ -1,6 +1,7 @@
 // Reading jobs: their lists, their counts and their events.
 
 import Type, { type Static } from 'typebox'
+import { JobSteps } from './durable-schemas.ts'
 import { closed, Nullable } from './fields.ts'
 import {
   AnyState,
@@ -49,6 +50,9 @@ export const ReadBody = Type.Object(
         id: optional(JobId),
         runId: optional(RunId),
       }),
+    ),
+    steps: optional(
+      object('the steps of the job with this id or run id', { id: optional(JobId), runId: optional(RunId) }),
     ),
     notes: optional(Type.Array(NoteName, { maxItems: LIMITS.notesAtOnce, description: 'these notes' })),
     sortedNotes: optional(object('the notes with a sortKey', span)),
@@ -120,6 +124,7 @@ export const ReadAnswer = Type.Object({
   priorities: optional(Type.Array(Type.Integer(), { description: 'a count for each' })),
   due: optional(whole('for `dueBy`')),
   log: optional(Type.Array(Type.String(), { description: 'the oldest line first' })),
+  steps: JobSteps,
   notes: optional(Type.Array(Nullable(Note), { description: 'those of `notes`, or of `sortedNotes`' })),
   metrics: optional(
     Type.Object(

@@ -1,5 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { DURABLE_LIMITS } from './durable-limits.ts'
+import { JobSteps, PublishedEvent, waitFields } from './durable-schemas.ts'
 import { closed } from './fields.ts'
 import { flag, nonEmpty, positive, text, whole } from './job-fields.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
@@ -29,15 +31,32 @@ const outcomes = {
   complete: Type.Optional(
     Type.Array(
       Type.Object(
-        { receipt: Receipt, result: Type.Optional(Result), resultError: Type.Optional(ResultError) },
+        {
+          receipt: Receipt,
+          result: Type.Optional(Result),
+          resultError: Type.Optional(ResultError),
+          events: Type.Optional(
+            Type.Array(PublishedEvent, {
+              maxItems: DURABLE_LIMITS.events.count,
+              description: 'if one of them cannot be written, the attempt fails',
+            }),
+          ),
+        },
         closed,
       ),
       {
         ...many,
         description:
-          'the same, with results. A child whose result cannot be stored fails, and any other job completes without it',
+          'the same, with results or events. A child whose result cannot be stored fails, and any other job completes without it',
       },
     ),
+  ),
+  wait: Type.Optional(
+    Type.Array(Type.Object({ receipt: Receipt, ...waitFields }, closed), {
+      ...many,
+      description:
+        'these jobs run again after a time or a signal, which is then among their steps. No attempt is used',
+    }),
   ),
   renew: Type.Optional(Type.Array(Receipt, { ...many, description: 'their locks begin again' })),
   release: Type.Optional(
@@ -49,6 +68,7 @@ const outcomes = {
           counts: flag('false: this attempt is not counted'),
           holdsQueue: flag('true: no worker gets a job of the queue for delayMs'),
           holdsKey: flag('true: the same for the jobs with its key'),
+          resetsSteps: flag('true: its stored steps are deleted'),
           reason: Type.Optional(Reason),
         },
         closed,
@@ -90,7 +110,14 @@ const undecided = Type.Optional(
   }),
 )
 
-export const AcknowledgeAnswer = Type.Object({ lost, undecided })
+const refused = Type.Optional(
+  Type.Array(Type.Object({ receipt: Receipt, reason: Reason }), {
+    description:
+      'jobs that have not completed, since their events cannot be written. Their attempts have failed',
+  }),
+)
+
+export const AcknowledgeAnswer = Type.Object({ lost, undecided, refused })
 export type AcknowledgeAnswer = Static<typeof AcknowledgeAnswer>
 
 const receiving = {
@@ -156,6 +183,7 @@ export const ReceivedJob = Type.Object({
     }),
   ),
   status: Type.Object(JobStatus.properties, { description: 'all that its queue has stored of it' }),
+  steps: JobSteps,
 })
 export type ReceivedJob = Static<typeof ReceivedJob>
 
@@ -165,6 +193,7 @@ export const ReceiveAnswer = Type.Object({
   }),
   lost,
   undecided,
+  refused,
   heldMs: Type.Optional(Type.Integer({ description: 'jobs wait, and the `window` is full for this long' })),
 })
 

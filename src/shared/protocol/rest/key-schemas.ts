@@ -112,7 +112,7 @@ export const KeyView = Type.Object({
   limitedBy: Nullable(
     Type.Enum([...KEY_STOPS], {
       description:
-        'why none of its jobs may begin now. backoff: under order by key, an earlier job is in one. dead: one is dead',
+        'why none of its jobs may begin now. backoff: under order by key, an earlier job is in one. wait: one sleeps, or waits for a signal. dead: one is dead',
     }),
   ),
   until: Nullable(count('epoch milliseconds at which its hold ends, or its rate lets a job begin')),

@@ -33,7 +33,11 @@ const which = {
 export const WhichJob = Type.Object(which, closed)
 export type WhichJob = Static<typeof WhichJob>
 export const ChangeJobBody = Type.Object(
-  { ...which, ifState: Type.Optional(oneOf(PHASES, 'in another state the job is left as it is')) },
+  {
+    ...which,
+    ifState: Type.Optional(oneOf(PHASES, 'in another state the job is left as it is')),
+    resetsSteps: flag('true: a retry deletes its stored steps'),
+  },
   closed,
 )
 export const FindJobQuery = Type.Object({ ...NameQuery.properties, ...which }, closed)

@@ -133,6 +133,7 @@ export const DeleteQueueQuery = Type.Object(
   {
     ...NameQuery.properties,
     keepTopics: flag('true: only the group and its configs are deleted'),
+    dropsEvents: flag('true: also if its jobs have published events that are not written yet'),
     validateOnly: flag('true: tells the topics, and deletes nothing'),
   },
   closed,
@@ -150,4 +151,7 @@ export const DeletedQueue = Type.Object({
     Type.Array(SparedTopic, { description: 'those of them that stay because others may need them' }),
   ),
   flows: Type.Optional(FlowsTouched),
+  unwrittenEvents: Type.Optional(
+    Type.Integer({ description: 'events of its jobs that are in no topic yet. Left out: none' }),
+  ),
 })

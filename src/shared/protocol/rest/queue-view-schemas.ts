@@ -68,7 +68,11 @@ export type QueuePartition = Static<typeof QueuePartition>
 
 export const PhaseCounts = Type.Object(
   {
-    scheduled: Nullable(count('jobs that wait for the time with which they were sent; null: not known now')),
+    scheduled: Nullable(
+      count(
+        'jobs that wait for the time with which they were sent, sleep, or wait for a signal; null: not known now',
+      ),
+    ),
     available: count('jobs that wait only for a worker'),
     running: count('jobs that a worker holds'),
     retrying: count('jobs in a backoff'),
@@ -127,13 +131,31 @@ export const FlowCounts = Type.Object(
 )
 export type FlowCounts = Static<typeof FlowCounts>
 
+export const OutboxCounts = Type.Object(
+  {
+    count: count('events that completed jobs have published, and that are not in their topics yet'),
+    stuck: Type.Array(
+      Type.Object({
+        topic: Nullable(Type.String({ description: 'null: the caller lacks DESCRIBE on it' })),
+        count: count('events for it'),
+        reason: Nullable(Type.String({ description: 'why it does not take them. Null if topic is null' })),
+      }),
+      { description: 'up to 10 topics that do not take their events' },
+    ),
+  },
+  { description: 'left out: all published events are written' },
+)
+export type OutboxCounts = Static<typeof OutboxCounts>
+
 export const KeyCounts = Type.Object(
   {
     count: count(
       'keys that have unfinished jobs, settings or a hold, or whose rate has counted a job lately',
     ),
     blocked: count('jobs that could run but for their key. They are among the blocked ones'),
-    held: count('those of them whose key is paused, held, or at its rate'),
+    held: count(
+      'those of them whose key is paused, held, at its rate, or kept by a job that sleeps or waits for a signal',
+    ),
     oldestBlockedMs: count('the age of the oldest of the others; 0: there is none'),
     heldKeys: Type.Optional(count('the keys of the held jobs')),
     heldByDead: Type.Optional(count('dead jobs that hold their keys. Left out: none')),
@@ -177,6 +199,8 @@ export const StatusCounts = Type.Object(
       { description: 'the next jobs of job schedulers of BullMQ, which a purge leaves' },
     ),
     direct: Type.Optional(DispatchCounts),
+    suspended: Type.Optional(count('scheduled jobs that sleep, or wait for a signal; left out: none')),
+    outbox: Type.Optional(OutboxCounts),
     flows: Type.Optional(FlowCounts),
     keys: Type.Optional(KeyCounts),
   },

@@ -94,4 +94,4 @@ export function unstoredResultReason(why: string): string {
   return `the handler has returned, but its result cannot be stored: ${why}`
 }
 
-export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff', 'dead'] as const
+export const KEY_STOPS = ['paused', 'hold', 'rate', 'running', 'backoff', 'wait', 'dead'] as const

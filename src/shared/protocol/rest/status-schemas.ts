@@ -84,6 +84,17 @@ export const JobStatus = Type.Object({
     ),
   ),
   logLines: whole('in its log'),
+  stepCount: optional(whole('of its stored steps. Left out: it has none')),
+  wait: optional(
+    Type.Object(
+      {
+        name: Type.String({ description: 'of the step that its end will be' }),
+        signal: optional(Type.String({ description: 'the signal that it waits for. Left out: it sleeps' })),
+        since: time('when it has begun'),
+      },
+      { description: 'its handler has begun a wait, which ends at dueAt at the latest' },
+    ),
+  ),
   fields: Fields,
   isCancelled: flag('true: it has failed since its flow was cancelled, and no redrive or bulk retry runs it'),
   waitsForKey: flag('true: its key is paused, held or at a limit. Left out: it does not'),

@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
+import { JobSteps } from './durable-schemas.ts'
 import { nonEmpty, object, optional, text, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { STATUS_LIMITS as LIMITS, WINDOW_NOTES } from './status-limits.ts'
@@ -38,6 +39,7 @@ export const Taken = Type.Object(
         lockMs: whole('the lock ends after this time, unless it is renewed'),
         ...recordContent,
         status: Type.Object(JobStatus.properties, { description: 'with the lock of this attempt' }),
+        steps: JobSteps,
       }),
       { description: 'in the order in which they are to run' },
     ),

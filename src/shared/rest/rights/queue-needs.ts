@@ -35,7 +35,7 @@ export function requireAllQueues(access: Access, why: string): void {
   const { code, message } = refusal(access.caller, lacking)
   throw new DmqError(
     code,
-    `${why}, which could add jobs to any queue. So this takes ALTER on the cluster, or READ and WRITE on all topics: ${message}`,
+    `${why}, which could add jobs to any queue or write to any topic. So this takes ALTER on the cluster, or READ and WRITE on all topics: ${message}`,
   )
 }
 

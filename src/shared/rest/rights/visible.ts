@@ -8,7 +8,7 @@ import type { Relative } from '../../protocol/rest/bulk-schemas.ts'
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
 import { olderCountsOf } from '../../protocol/rest/older-words.ts'
 import { figuresOf, NO_COUNTS } from '../../protocol/rest/queue-counts.ts'
-import type { FlowCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
+import type { FlowCounts, OutboxCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
 import { onCluster, onGroup, onTopic, onTransaction } from '../../security/acl.ts'
@@ -60,10 +60,13 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
       }
   return {
     ...row,
-    ...(ofStatuses?.flows && {
+    ...(ofStatuses && {
       ofStatuses: {
         ...ofStatuses,
-        flows: visibleFlows(ofStatuses.flows, queue => sees(access.topicOfQueue(queue))),
+        ...(ofStatuses.flows && {
+          flows: visibleFlows(ofStatuses.flows, queue => sees(access.topicOfQueue(queue))),
+        }),
+        ...(ofStatuses.outbox && { outbox: visibleOutbox(ofStatuses.outbox, sees) }),
       },
     }),
     ...(!seesTopics && figures),
@@ -80,6 +83,15 @@ function visibleFlows(flows: FlowCounts, sees: (queue: string) => boolean): Flow
     one.queue === null || sees(one.queue) ? one : { queue: null, count: one.count, reason: null },
   )
   return { ...flows, unsent }
+}
+
+function visibleOutbox({ count, stuck }: OutboxCounts, sees: (topic: string) => boolean): OutboxCounts {
+  return {
+    count,
+    stuck: stuck.map(one =>
+      one.topic === null || sees(one.topic) ? one : { topic: null, count: one.count, reason: null },
+    ),
+  }
 }
 
 export function visibleRelatives(access: Access, all: readonly Relative[]): Relative[] {

@@ -5,13 +5,13 @@ import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
 import { PHASES_OF, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
 import { generationIn } from '../log/run-id.ts'
-import { isCancelled, isFinished, isRunnable, originOf, type Status } from '../rules/status.ts'
+import { isCancelled, isFinished, isRetrying, isRunnable, originOf, type Status } from '../rules/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
 export function phaseOfStatus(status: Status, waitsForKey: boolean): Phase {
   switch (status.list) {
     case 'delayed':
-      return status.starts > 0 ? 'retrying' : 'scheduled'
+      return isRetrying(status) ? 'retrying' : 'scheduled'
     case 'blocked':
     case 'completed':
       return status.list

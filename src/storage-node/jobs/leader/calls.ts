@@ -7,6 +7,7 @@ import type { SlotKind } from '../../broker/peer-client.ts'
 import { readChildren } from '../flows/read-children.ts'
 import { takenUntilOf } from '../log/id-holders.ts'
 import { endAll } from '../store/changes/acknowledgements.ts'
+import { isBackedUp } from '../store/durable/event-rows.ts'
 import { holdCapacity } from '../store/keys/key-cap.ts'
 import { setKey } from '../store/keys/key-rows.ts'
 import { listKeys, viewOfKey } from '../store/keys/key-views.ts'
@@ -44,8 +45,10 @@ export const LEADER_CALLS = {
     ({ dispatch }, request, left) => dispatch.take(left ? { ...request, left } : request),
     ONCE,
   ),
-  end: call(messages.endAttempts, ({ store, dispatch, history }, { endings }) =>
+  end: call(messages.endAttempts, ({ store, dispatch, history, freeCapacity }, { endings }) =>
     store.committed(async () => {
+      if (isBackedUp(store))
+        await freeCapacity(endings.reduce((sum, one) => sum + (one.durable?.events?.length ?? 0), 0))
       const changed = await endAll(store, ended => dispatch.endDropped(({ lock }) => lock === ended), endings)
       if (history.isTrimAsked) await history.trimAsAsked()
       return changed

@@ -117,8 +117,8 @@ function rowsThatMayFit({ store }: JobLeader, changes: readonly Change[]): numbe
   return changes.map(rowsOfChange).reduce((sum, rows) => sum + (rows <= most ? rows : 0), 0)
 }
 
-function rowsOfChange({ add, attach, end }: Change): number {
-  return Number(add !== undefined) + rowsOf((add ?? attach ?? end)?.descendants)
+function rowsOfChange({ add, attach, end, signal }: Change): number {
+  return Number((add ?? signal) !== undefined) + rowsOf((add ?? attach ?? end)?.descendants)
 }
 
 /** Counts the rows that these descendants will need in the queue of their root. */

@@ -5,12 +5,13 @@ import { unfinishedRowOf } from '../log/id-holders.ts'
 import type { Family } from '../rules/family.ts'
 import { CHILD_STATES } from '../rules/family.ts'
 import { KeyLanes } from '../rules/keys/key-lanes.ts'
-import { aliasesOf } from '../rules/names.ts'
+import { aliasesOf, partsIdOf } from '../rules/names.ts'
 import { isFinished, isJobList } from '../rules/status.ts'
 import { countLinks } from '../rules/table/link-rows.ts'
 import type { DelayedPart, List } from '../rules/table/status-table.ts'
 import { LISTS, type StatusTable } from '../rules/table/status-table.ts'
 import { MARKS } from '../rules/table/turn.ts'
+import { isWaiter } from '../store/durable/waiters.ts'
 import type { Store } from '../store/store.ts'
 import type { Written } from '../store/transaction.ts'
 import { sumOf } from '../subscription/cursor.ts'
@@ -49,6 +50,7 @@ export class Invariants {
     if (this.#locks.isLoaded) checkLocks(this.#store, this.#locks)
     this.#checkLinks(written)
     checkNames(this.#store, written)
+    checkWaiters(this.#store, written)
   }
 
   #checkCapacity({ newRows }: Written): void {
@@ -88,6 +90,19 @@ function checkNames(store: Store, { statuses }: Written): void {
     if (isSuccessor)
       assert(unfinishedRowOf(store.table, formerId!) !== undefined, `the successor ${id} waits for no job`)
   }
+}
+
+function checkWaiters(store: Store, { statuses }: Written): void {
+  for (const status of statuses.values())
+    if (status !== null)
+      assert(
+        (store.rowOf('waiter', partsIdOf(status)) !== undefined) === isWaiter(status),
+        `exactly while the job ${status.id} waits for a signal, its key leads to it`,
+      )
+  assert(
+    store.table.count('waiters') <= store.table.countMarked('delayed', MARKS.suspended),
+    'a job that is deleted waits no more',
+  )
 }
 
 function countJobsAndLinks(table: StatusTable): number {

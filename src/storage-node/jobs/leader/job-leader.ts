@@ -5,6 +5,7 @@ import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { JobTimes, TimesByQueue } from '../../attempts/job-times.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { RunTaker } from '../../delayed-records/rounds.ts'
+import type { TargetParts } from '../../delayed-records/target-writer.ts'
 import { BulkChanges } from '../bulk/bulk-changes.ts'
 import { Lists } from '../bulk/lists.ts'
 import type { FlowsParts } from '../flows/flows.ts'
@@ -15,6 +16,7 @@ import type { Delivered } from '../log/own-records.ts'
 import type { Routine } from '../log/routine.ts'
 import { Migration } from '../migration/migration.ts'
 import type { OldLetters } from '../migration/old-letters.ts'
+import { EventOutbox } from '../outbox/published-events.ts'
 import type { DueRun } from '../repeating/repeat-rules.ts'
 import { addDueRuns } from '../store/changes/record-jobs.ts'
 import { idAside } from '../store/changes/set-aside.ts'
@@ -31,6 +33,7 @@ import { PresentClients } from './presence.ts'
 
 export type JobLeaderParts = {
   readonly broker: Broker
+  readonly target: TargetParts
   readonly oldLetters: OldLetters
   readonly checksInvariants?: boolean | undefined
   readonly times: TimesByQueue
@@ -47,6 +50,7 @@ export class JobLeader implements RunTaker {
   readonly store: Store
   readonly dispatch: Dispatch
   readonly flows: Flows
+  readonly outbox: EventOutbox
   readonly bulkChanges: BulkChanges
   readonly lists: Lists
   readonly history: JobHistory
@@ -78,6 +82,7 @@ export class JobLeader implements RunTaker {
       times: this.#times,
     })
     this.flows = new Flows(store, parts.flows)
+    this.outbox = new EventOutbox(store, parts.target)
     this.bulkChanges = new BulkChanges(store, this.flows.pending)
     this.lists = new Lists(store)
     this.migration = new Migration(store, parts)
@@ -143,6 +148,7 @@ export class JobLeader implements RunTaker {
     this.history.written(written)
     this.dispatch.written(written)
     this.flows.written(written)
+    this.outbox.written(written)
     this.promotion.written()
     this.#upkeep.runWithin(upkeepMsOf(store))
     this.#invariants?.check(written)

@@ -6,7 +6,7 @@ import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messa
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { Rounds } from '../../delayed-records/rounds.ts'
-import { type TargetParts, TargetWriter } from '../../delayed-records/target-writer.ts'
+import { TargetWriter } from '../../delayed-records/target-writer.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { LOOK_MS, Routine } from '../log/routine.ts'
 import type { ScheduleLeader } from '../log/schedule-leader.ts'
@@ -27,7 +27,6 @@ const MIGRATION_MS = 1_000
 
 export type LedScheduleParts = JobLeaderParts &
   StoreParts & {
-    readonly target: TargetParts
     /** Called when the table does not follow the log any more, as after the marker of a transaction. */
     readonly renew: () => void
   }

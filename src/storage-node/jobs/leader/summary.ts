@@ -20,6 +20,7 @@ export async function summaryOf(leader: JobLeader): Promise<Summary> {
   const windowMax = await unlessNotReady(reachedMaxOf(store), undefined)
   const dispatch = await dispatchFactsOf(store, leader.dispatch)
   const flows = await leader.flows.counts()
+  const outbox = leader.outbox.counts
   const droppedEarly = history.recentlyEvicted
   return {
     ...counts,
@@ -33,6 +34,7 @@ export async function summaryOf(leader: JobLeader): Promise<Summary> {
       ...ofStatuses,
       direct: dispatch.counts,
       ...(flows && { flows }),
+      ...(outbox && { outbox }),
       ...(lacksDead !== null && { lacksDead }),
       ...(history.deadMs > 0 && { deadMs: history.deadMs }),
     },

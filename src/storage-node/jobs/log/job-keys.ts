@@ -11,7 +11,7 @@ import { LISTS } from '../rules/table/status-table.ts'
 import { placingInText, placingText } from '../rules/table/turn.ts'
 import { idHash } from './id-hash.ts'
 
-/** Those in capitals are rows of the table. The others are found by the offsets that these have. */
+/** Capitals and digits are rows of the table. The others are found by the offsets that these have. */
 const KINDS = {
   status: 'S',
   note: 'N',
@@ -51,7 +51,14 @@ const KINDS = {
   alias: 'X',
   /** How far the log is migrated. */
   version: 'V',
+  /** Signals that no job has taken yet, and what leads from a key to a job that waits for one. */
+  mailbox: 'Z',
+  waiter: 'J',
+  /** An event that a completed job has published, and the batches of such events that are on their way to one topic. */
+  outboxEvent: '1',
+  outboxBatches: '2',
   data: 'd',
+  step: 't',
   logLine: 'l',
   result: 'r',
   snapshotPart: 'p',
@@ -103,14 +110,16 @@ export function hasKind({ key }: KeyAndValue, kind: Kind): boolean {
   return key !== null && isJobKey(key) && isOfKind(key, kind)
 }
 
-/** With these the leader of a schedule acts on other queues, and asks for no permission. */
-const OF_FLOWS = (['link', 'report', 'order', 'part'] as const).map(kind => keyOf(kind))
+/** With these the leader of a schedule acts on other queues and topics, and asks for no permission. */
+const REACHING_OUT = (['link', 'report', 'order', 'part', 'outboxEvent', 'outboxBatches'] as const).map(
+  kind => keyOf(kind),
+)
 
 /** It looks at the bytes, so no malformed record hides one. What cannot be decompressed, no leader reads either. */
-export async function mayHaveFlows(batches: readonly Buffer[]): Promise<boolean> {
+export async function mayReachOut(batches: readonly Buffer[]): Promise<boolean> {
   for (const batch of batches) {
     const opened = await decompressed(batch).catch(() => batch)
-    if (OF_FLOWS.some(prefix => opened.includes(prefix))) return true
+    if (REACHING_OUT.some(prefix => opened.includes(prefix))) return true
   }
   return false
 }

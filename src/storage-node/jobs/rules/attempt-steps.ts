@@ -6,7 +6,7 @@ import { backoffMs } from '../../attempts/backoff.ts'
 import type { EndedAttempt, Verdict } from './attempt.ts'
 import { isOfBullmq } from './family.ts'
 import { blocked, failureOf } from './parent-steps.ts'
-import { type Finished, isFinished, type Keep, type Status } from './status.ts'
+import { type Finished, isFinished, type Keep, type Status, type Wait } from './status.ts'
 import { finished, first, type Moment, runAnew, type Step, stepTo, withFailure } from './step.ts'
 
 export type End = {
@@ -28,6 +28,8 @@ export type End = {
   readonly goesFirst?: boolean
   /** True: it comes with a receipt. BullMQ completes no job that way, so its rules for parents do not hold. */
   readonly hasReceipt?: boolean
+  /** With `postponed`: the job is suspended for `delayMs` at most. */
+  readonly wait?: Omit<Wait, 'since'>
   /** True if no handler has seen the job. */
   readonly wasUnseen?: boolean
 }
@@ -93,7 +95,7 @@ export function endAttempt(before: Status, asked: End, moment: Moment): Step | R
   const usualMs =
     outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
   // A job that its handler puts off again and again must let the others run.
-  const leastMs = outcome === 'postponed' && reason ? 1 : 0
+  const leastMs = outcome === 'postponed' && (reason || given.wait) ? 1 : 0
   const at = Math.max(now + leastMs, given.deliverAt ?? now + (given.delayMs ?? usualMs))
   return {
     job: { ...job, attempts },

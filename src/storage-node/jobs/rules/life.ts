@@ -1,6 +1,7 @@
 // The life of a job, as a pure function. Whoever stores statuses changes their states only through {@link advance}.
 
 import { assert } from '../../../shared/base/assert.ts'
+import type { JobStep } from '../../../shared/protocol/rest/durable-schemas.ts'
 import type { End } from './attempt-steps.ts'
 import { end, expire, finishedDirectly, type Lock, lock, takeIn } from './lock-steps.ts'
 import {
@@ -26,6 +27,8 @@ type Move = {
   readonly dueAt: number | undefined
   readonly lifo?: boolean | undefined
   readonly leavesChildren?: boolean | undefined
+  /** True: its steps are deleted, so a wait that it is in has no outcome. */
+  readonly resetsSteps?: boolean | undefined
 }
 
 /**
@@ -41,6 +44,8 @@ export type Command =
   | { readonly type: 'succeed' }
   /** Its delay is over. */
   | { readonly type: 'promote' }
+  /** It gets the signal that it waits for. */
+  | { readonly type: 'signal'; readonly value: string }
   | Lock
   /** Its lock has ended. */
   | { readonly type: 'expire' }
@@ -92,6 +97,9 @@ function stepFor(status: Status, command: Command, moment: Moment): Step {
       const job = { ...status, isSuccessor: undefined, dueAt: status.firstDueAt! }
       return job.dueAt > moment.now ? stepTo(job) : runAnew(job, undefined, moment)
     }
+    case 'signal':
+      assert(status.wait?.signal !== undefined, 'only a job that waits for a signal gets one')
+      return runAnew(status, undefined, moment)
     case 'lock':
       return lock(status, command, moment)
     case 'expire':
@@ -122,8 +130,9 @@ function stepFor(status: Status, command: Command, moment: Moment): Step {
   }
 }
 
-function moved(status: Status, { dueAt, lifo, leavesChildren }: Move, moment: Moment): Step {
+function moved(status: Status, { dueAt, lifo, leavesChildren, resetsSteps }: Move, moment: Moment): Step {
   assert(status.list !== 'active', 'a running job is not moved')
+  if (status.wait !== undefined && dueAt !== undefined && !resetsSteps) return stepTo({ ...status, dueAt })
   const isFirstTime = status.list === 'delayed' && status.worker === undefined
   const firstDueAt = isFirstTime ? (dueAt ?? moment.now) : status.firstDueAt
   if (status.list === 'delayed' && status.isSuccessor)
@@ -135,4 +144,14 @@ function moved(status: Status, { dueAt, lifo, leavesChildren }: Move, moment: Mo
     return retriedWithChildren(job, moment)
   const step = runAnew(job, dueAt, moment)
   return lifo || status.holdsKey ? first(step) : step
+}
+
+/** Returns the step that is to be stored since a command has ended the wait of a job. Null: it has not, or the job will wait anew. */
+export function outcomeOfWait({ wait }: Status, command: Command, after: Status): Omit<JobStep, 'at'> | null {
+  if (wait === undefined || !isRunnable(after)) return null
+  const isOver =
+    command.type === 'move' ? !command.resetsSteps : command.type === 'promote' || command.type === 'signal'
+  if (!isOver) return null
+  const result = command.type === 'signal' ? command.value : null
+  return { name: wait.name, kind: wait.signal === undefined ? 'sleep' : 'signal', result }
 }

@@ -103,6 +103,10 @@ function again(retry: Retry, given: End, moment: Moment): Step {
       moment,
     )
   const step = goLast(retry, given, moment)
+  if (given.wait !== undefined) {
+    assert(step.status.list === 'delayed', 'each wait takes a moment')
+    return { ...step, status: { ...step.status, wait: { ...given.wait, since: moment.now } } }
+  }
   // The later jobs of its key wait for the same hold, and must not pass it when that ends.
   const holds = given.holdsQueue === true || given.holdsKeyMs !== undefined
   return holds && dueAt !== undefined && job.keyHash !== undefined

@@ -17,6 +17,7 @@ export function blocked(status: Status, children: Family, moment: Moment): Step 
     availableAt: moment.now,
     dueAt: undefined,
     claim: undefined,
+    wait: undefined,
   }
   const from = status.run === '' ? {} : { from: stateOf(status) }
   return stepTo(next, [{ event: 'waiting-children', id: status.id, ...from }])

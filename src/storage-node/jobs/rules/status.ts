@@ -13,6 +13,7 @@
  */
 
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
+import type { Usage } from '../../../shared/protocol/rest/durable-limits.ts'
 import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
 import type { Family, Parent } from './family.ts'
 import type { LogSpan } from './job-log.ts'
@@ -24,6 +25,9 @@ export type JobList = Extract<
 >
 export type Keep = { readonly count?: number; readonly ms?: number }
 export type Failure = { readonly at: number; readonly worker: string | null; readonly reason: string }
+
+/** `name`: of the step that its end will be. Without a `signal` it is a sleep. */
+export type Wait = { readonly name: string; readonly signal?: string | undefined; readonly since: number }
 
 /** What a job has in each of its states. */
 export type JobFacts = {
@@ -90,6 +94,8 @@ export type JobFacts = {
   readonly keptTurn?: number | undefined
   /** `lastAt`: the offset of its last line. */
   readonly log?: (LogSpan & { readonly lastAt: number }) | undefined
+  /** `lastAt`: the offset of its last step. */
+  readonly steps?: (Usage & { readonly lastAt: number }) | undefined
   /** The offset of its result, if that is too large to lie in its status. */
   readonly resultAt?: number | undefined
   readonly fields?: Readonly<Record<string, string>> | undefined
@@ -104,11 +110,24 @@ export type JobFacts = {
 }
 
 type StateFields =
-  'dueAt' | 'position' | 'claim' | 'finishedAt' | 'result' | 'resultError' | 'isLetterDue' | 'holdsKey'
+  | 'dueAt'
+  | 'position'
+  | 'claim'
+  | 'finishedAt'
+  | 'result'
+  | 'resultError'
+  | 'isLetterDue'
+  | 'holdsKey'
+  | 'wait'
 /** A state has these fields, and none of the others. */
 type With<Own> = JobFacts & Own & { readonly [Field in Exclude<StateFields, keyof Own>]?: undefined }
 
-export type Delayed = With<{ readonly list: 'delayed'; readonly dueAt: number }>
+/** `wait`: its handler has suspended it, until `dueAt` at the latest. */
+export type Delayed = With<{
+  readonly list: 'delayed'
+  readonly dueAt: number
+  readonly wait?: Wait | undefined
+}>
 export type Blocked = With<{ readonly list: 'blocked' }>
 /** It waits only for a worker, or for its key. `claim`: a lock that has expired. */
 export type Runnable = With<{ readonly list: 'ready' | 'prioritized'; readonly claim?: Claim | undefined }>
@@ -203,6 +222,11 @@ export function endRule(status: Status, name: AttemptName | undefined): 'end' | 
 /** True if an attempt has ended, and the next is not due yet. */
 export function isInBackoff({ starts, dueAt = 0 }: Status, now: number): boolean {
   return starts > 0 && dueAt > now
+}
+
+/** True for a delayed job whose last attempt has failed, or was put off. */
+export function isRetrying({ list, starts, wait }: Status): boolean {
+  return list === 'delayed' && starts > 0 && wait === undefined
 }
 
 /** True if it waits for the time with which it was sent. */

@@ -76,6 +76,7 @@ export function withNewRun(
     resultError: undefined,
     isLetterDue: undefined,
     holdsKey: undefined,
+    wait: undefined,
   }
   return next as Delayed | Runnable
 }
@@ -145,6 +146,7 @@ export function finished(
     turn: sequence,
     finishedAt: now,
     dueAt: undefined,
+    wait: undefined,
     result,
     resultError,
   }

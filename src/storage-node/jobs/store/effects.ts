@@ -38,6 +38,8 @@ export type EffectTypes = {
   /** The number of a family whose descendants are added or changed. */
   family: number
   expectedChild: ExpectedChild
+  /** The hash of a topic for which the outbox has a new event. */
+  published: number
 }
 
 type EffectType = keyof EffectTypes

@@ -76,7 +76,7 @@ export async function namesakesOf(store: Store, id: string, max: number): Promis
 }
 
 /** A repeating job may have thousands of dead runs, so only the newest are read. */
-const NAMESAKES_READ = 20
+export const NAMESAKES_READ = 20
 
 /** Resolves with the job that a user means by an id: an unfinished one, or else the newest. */
 export async function jobMeantBy(

@@ -328,7 +328,7 @@ export class Transaction extends Reader {
     return this.add(partRecord(kind, id, value, headers), id, contentBytes(content))
   }
 
-  deletePart(kind: 'data' | 'result' | 'logLine', name: string): void {
+  deletePart(kind: 'data' | 'result' | 'logLine' | 'step', name: string): void {
     this.add(partRecord(kind, name, null), name, 0)
   }
 
@@ -452,7 +452,8 @@ export class Transaction extends Reader {
       if (isReadSoon) remembered.push([base + records.length, row.value as object, row.json.length])
       records.push(rowRecord(name, row.json, row.placing, id))
     }
-    for (const [name, row] of this.#rows) write(name, hashOfRow(name), row, row?.placing.list === 'links')
+    for (const [name, row] of this.#rows)
+      write(name, hashOfRow(name), row, READ_SOON.includes(row?.placing.list))
     for (const [id, changed] of statuses) {
       const status = changed && placedAt(changed, base)
       const row = status && {
@@ -482,6 +483,7 @@ function dataOf({ value, headers }: OwnRecord): KeyAndValue {
   return { key: null, value, headers } as KeyAndValue
 }
 
+const READ_SOON: readonly (List | undefined)[] = ['links', 'outbox']
 const TO_RUN: readonly List[] = ['ready', 'prioritized', 'active']
 
 /** True if no job is left to run with these changes. */
@@ -495,12 +497,13 @@ function isDrained(store: Store, changed: ReadonlyMap<string, Status | null>): b
 }
 
 function placedAt(status: Status, base: number): Status {
-  const { dataAt, log, resultAt } = status
-  if (dataAt >= 0 && (resultAt ?? 0) >= 0 && (log?.lastAt ?? 0) >= 0) return status
+  const { dataAt, log, steps, resultAt } = status
+  if (Math.min(dataAt, resultAt ?? 0, log?.lastAt ?? 0, steps?.lastAt ?? 0) >= 0) return status
   return {
     ...status,
     dataAt: offsetAt(dataAt, base),
     resultAt: resultAt && offsetAt(resultAt, base),
     log: log && { ...log, lastAt: offsetAt(log.lastAt, base) },
+    steps: steps && { ...steps, lastAt: offsetAt(steps.lastAt, base) },
   }
 }

@@ -8,6 +8,7 @@ import type { ScheduleLeader } from '../log/schedule-leader.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import { SNAPSHOT_WIDTH } from '../rules/table/status-table.ts'
 import { timeOf } from '../rules/table/turn.ts'
+import { expireSignals } from './durable/mailboxes.ts'
 import type { JobHistory } from './history.ts'
 import type { Store } from './store.ts'
 import { EVENTS_MS } from './transaction.ts'
@@ -33,6 +34,7 @@ export async function keepUp(store: Store, history: JobHistory): Promise<number>
   await history.trimAsAsked()
   for (let hasMore = true; hasMore;) {
     hasMore = await expire(store)
+    hasMore = (await expireSignals(store)) || hasMore
     hasMore = (await history.expire()) || hasMore
   }
   store.keys.dropIfUnused()
@@ -45,6 +47,7 @@ function nextExpiryOf({ table, schedule }: Store): number {
   const events = table.first('events')
   return Math.min(
     schedule.markers.firstDue,
+    table.first('mailboxes')?.sortKey ?? Number.POSITIVE_INFINITY,
     events === undefined ? Number.POSITIVE_INFINITY : timeOf(events.turn) + EVENTS_MS,
     ...EXPIRING.map(list => table.first(list)?.sortKey ?? Number.POSITIVE_INFINITY),
   )

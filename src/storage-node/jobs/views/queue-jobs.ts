@@ -33,7 +33,8 @@ export const VALUE_BYTES = { listed: 1_024, found: 1024 * 1024, searched: Number
 /** A repeating job that allows overlaps may have any number of runs with one id. */
 const FOUND_MAX = 20
 
-export type JobAction = 'retry' | 'remove'
+/** `restart`: a retry without the stored steps. */
+export type JobAction = 'retry' | 'restart' | 'remove'
 /** The queues in which a caller may remove the descendants of a job. */
 export type Reach = string[] | 'all'
 
@@ -178,8 +179,11 @@ function changeFor(status: JobStatus, action: JobAction, withDescendants: boolea
   const from = anyStateOf(status)
   if (action === 'remove')
     return { remove: { ...job, evenIfActive: true, ...(children && { withDescendants }) } }
-  if (from === 'failed') return { move: { ...job, from: [from], resets: ['attempts'] } }
-  return from === 'delayed' || from === WAITING_CHILDREN ? { move: { ...job, from: [from] } } : null
+  const steps = action === 'restart' ? (['steps'] as const) : []
+  if (from === 'failed') return { move: { ...job, from: [from], resets: ['attempts', ...steps] } }
+  return from === 'delayed' || from === WAITING_CHILDREN
+    ? { move: { ...job, from: [from], resets: [...steps] } }
+    : null
 }
 
 /** Returns the unfinished jobs first, and then the newest. A completed job that another has followed is found only by its run id. */

@@ -2,6 +2,7 @@ import type { Soon } from '../../../shared/base/soon.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { JobStep } from '../../../shared/protocol/rest/durable-schemas.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { contentOf, RawContent } from '../../../shared/protocol/rest/record-line.ts'
 import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
@@ -21,6 +22,7 @@ import { renew } from '../store/changes/end-attempt.ts'
 import { addNextRun } from '../store/changes/next-run.ts'
 import { enterWindow, hasWindow } from '../store/changes/rate-window.ts'
 import { carryOut } from '../store/changes/steps.ts'
+import { hasReadableSteps, stepsOf } from '../store/durable/stored-steps.ts'
 import { jobHeadersOf } from '../store/job-record.ts'
 import { promote } from '../store/promotion.ts'
 import { viewOf } from '../store/reads/views.ts'
@@ -235,12 +237,14 @@ export class Assigner {
       const limit = suspectLimitOf(status, store.rules)
       if (limit !== null && roomFor(limit, suspects) === 0) continue
 
+      if (!hasReadableSteps(status)) return this.#parts.again(0)
+      const steps = status.steps && (await stepsOf(store, status))
       // A handler that has stored another value has decoded the event itself.
       const isRetryOfUndecoded = status.undecoded && status.failures !== undefined && status.revision === 0
       const offering =
         isRetryOfUndecoded && !(await this.#parts.subscription.decodeAgain(transaction, status))
           ? 'cannotRun'
-          : transaction.run(own => this.#offer(own, asker, status))
+          : transaction.run(own => this.#offer(own, asker, status, steps))
       const offered = offering instanceof Promise ? await offering : offering
       if (offered === 'refused') return
       jobs.delete(status)
@@ -250,7 +254,7 @@ export class Assigner {
       }
       assignment?.began(status)
       if (limit !== null) suspects = together(suspects, { count: 1, limit })
-      bytes += offered.value?.length ?? 0
+      bytes += (offered.value?.length ?? 0) + (status.steps?.bytes ?? 0)
     }
   }
 
@@ -259,6 +263,7 @@ export class Assigner {
     transaction: Transaction,
     asker: TakeRequest,
     status: Status,
+    steps: JobStep[] | undefined,
   ): KeyAndValue | 'cannotRun' | 'refused' {
     const { store, now } = transaction
     const { take, taken } = asker
@@ -287,7 +292,7 @@ export class Assigner {
     const times = this.#parts.times()
     times.directOutcomes.delivered += 1
     if (status.claim === undefined) times.countWait(status.availableAt ?? status.addedAt, now)
-    taken.jobs.push(this.#jobOf(locked, data, asker))
+    taken.jobs.push(this.#jobOf(locked, data, steps, asker))
     return data
   }
 
@@ -319,18 +324,26 @@ export class Assigner {
     asker: TakeRequest,
     held: readonly { id: string; lock: number }[],
   ): Promise<void> {
-    const jobs: [Status, KeyAndValue][] = []
-    for (const { id, lock } of held)
-      await transaction.run(reading => {
+    const jobs: [Status, KeyAndValue, JobStep[] | undefined][] = []
+    for (const { id, lock } of held) {
+      const found = await transaction.run(reading => {
         const status = reading.status(id)
         const data =
           status?.list === 'active' && status.claim.lock === lock ? reading.record(status.dataAt) : null
-        if (data !== null) jobs.push([status!, data])
+        return data && { status: status!, data }
       })
+      // Only a worker that has got the job can have stored a step.
+      if (found === null || !hasReadableSteps(found.status)) continue
+      jobs.push([
+        found.status,
+        found.data,
+        found.status.steps && (await stepsOf(transaction.store, found.status)),
+      ])
+    }
     if (jobs.length === 0 || !this.#serve(transaction, asker, true)) return
-    for (const [status, data] of jobs) {
+    for (const [status, data, steps] of jobs) {
       if (!transaction.isNearlyFull) renew(transaction, status, status.claim!)
-      asker.taken.jobs.push(this.#jobOf(status, data, asker))
+      asker.taken.jobs.push(this.#jobOf(status, data, steps, asker))
     }
   }
 
@@ -348,7 +361,12 @@ export class Assigner {
     return true
   }
 
-  #jobOf(status: Status, data: KeyAndValue, { omitsHeaders }: TakeRequest): Taken['jobs'][number] {
+  #jobOf(
+    status: Status,
+    data: KeyAndValue,
+    steps: JobStep[] | undefined,
+    { omitsHeaders }: TakeRequest,
+  ): Taken['jobs'][number] {
     const { queue, target } = this.#parts.store
     const { partition, offset, stateEpoch, lock, ms } = status.claim!
     const receipt = receiptText(queue, { topicId: target!.id, partition, offset, stateEpoch, lock })
@@ -359,6 +377,7 @@ export class Assigner {
       value: data.value && new RawContent(data.value),
       headers: omitsHeaders ? [] : headersOf(status, data),
       status: viewOf(status, lock),
+      ...(steps && { steps }),
     }
   }
 }

@@ -17,7 +17,7 @@ import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { managesAllQueues, requireAllQueues } from '../../../shared/rest/rights/queue-needs.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { mayHaveFlows } from '../../jobs/log/job-keys.ts'
+import { mayReachOut } from '../../jobs/log/job-keys.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { awaitQuota } from './quota.ts'
 
@@ -44,8 +44,8 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   await broker.capacity()
   const access = context.security.accessOf(caller)
   const isSchedule = scheduleTargetOf(copyNamed(context, params.topic, query.of)) !== null
-  if (isSchedule && !managesAllQueues(access) && (await mayHaveFlows(pieces.flatMap(one => one.batches))))
-    requireAllQueues(access, `${params.topic} has records of flows`)
+  if (isSchedule && !managesAllQueues(access) && (await mayReachOut(pieces.flatMap(one => one.batches))))
+    requireAllQueues(access, `${params.topic} has records of flows or published events`)
   // It may have been promoted meanwhile.
   const topic = copyNamed(context, params.topic, query.of)
 

@@ -142,7 +142,7 @@ export const handleReadTrackedJobs = storageEndpoint(
   },
 )
 
-function withoutContent({ log: _, notes: __, jobs, ...counts }: ReadAnswer): ReadAnswer {
+function withoutContent({ log: _, notes: __, steps: ___, jobs, ...counts }: ReadAnswer): ReadAnswer {
   return { ...counts, jobs: jobs.map(job => job && bareStatus(job)) }
 }
 

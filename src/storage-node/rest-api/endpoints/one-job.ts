@@ -33,7 +33,7 @@ export const handleShowOutcomes = storageEndpoint(routes.showOutcomesAtStorage, 
 })
 
 export const handleRetryJob = storageEndpoint(routes.retryJobAtStorage, (context, call) =>
-  act(context, call, 'retry'),
+  act(context, call, call.body.resetsSteps ? 'restart' : 'retry'),
 )
 export const handleRemoveJob = storageEndpoint(routes.removeJobAtStorage, (context, call) =>
   act(context, call, 'remove'),

@@ -108,7 +108,7 @@ export class DirectLooks {
 }
 
 function receivedJobsOf({ jobs, resultBytesMax }: Taken, deliveriesMax: number): ReceivedJob[] {
-  return jobs.map(({ receipt, lockMs, key, value, headers, status }) => ({
+  return jobs.map(({ receipt, lockMs, key, value, headers, status, steps }) => ({
     receipt,
     partition: status.position!.partition,
     offset: status.position!.offset,
@@ -121,16 +121,22 @@ function receivedJobsOf({ jobs, resultBytesMax }: Taken, deliveriesMax: number):
     headers,
     resultBytesMax,
     status,
+    ...(steps && { steps }),
   }))
 }
 
-export function bytesOfJobs(jobs: readonly Pick<ReceivedJob, 'key' | 'value' | 'headers'>[]): number {
+export function bytesOfJobs(
+  jobs: readonly Pick<ReceivedJob, 'key' | 'value' | 'headers' | 'steps'>[],
+): number {
   let bytes = 0
-  for (const { key, value, headers } of jobs)
+  for (const { key, value, headers, steps } of jobs) {
     bytes += headers.reduce(
       (sum, one) => sum + one.name.length + lengthOf(one.value),
       lengthOf(key) + lengthOf(value),
     )
+    if (steps !== undefined)
+      bytes += steps.reduce((sum, one) => sum + one.name.length + lengthOf(one.result), 0)
+  }
   return bytes
 }
 

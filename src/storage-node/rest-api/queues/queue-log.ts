@@ -23,23 +23,29 @@ const CATCH_UP_MS = 2_000
  * The same for an answer that cannot be taken back, such as that a lock is lost. A node whose metadata lags may not know the queue yet, so
  * it asks the controller first. Null: there is no such queue.
  */
-export async function latestLogOf(
-  { node, broker, clock }: StorageContext,
-  queue: string,
-): Promise<Topic | null | Unknown> {
-  const known = logOfQueue(node.image, queue)
+export async function latestLogOf(context: StorageContext, queue: string): Promise<Topic | null | Unknown> {
+  const known = logOfQueue(context.node.image, queue)
   if (known !== null) return known
+  const isCurrent = await catchUp(context)
+  const { image } = context.node
+  return logOfQueue(image, queue) ?? (isCurrent && !mayGetLog(image, queue) ? null : UNKNOWN)
+}
+
+/** Resolves with whether this node has all the metadata that the controller had when it was asked. */
+export async function catchUp({ node, broker, clock }: StorageContext): Promise<boolean> {
   const timeoutMs = timeoutOf(clock, CATCH_UP_MS)
   const { body, version } = await node.controller.change(requestOf(routes.describeController), timeoutMs)
-  if (body?.nodeState !== 'LEADER') return UNKNOWN
+  if (body?.nodeState !== 'LEADER') return false
   await broker.waitForMetadata(image => image.version >= version, timeoutMs)
-  const { image } = node
-  return logOfQueue(image, queue) ?? (image.version >= version && !mayGetLog(image, queue) ? null : UNKNOWN)
+  return node.image.version >= version
 }
 
 /** As an operator sees it, who may not read the schedule. */
 export function bareStatus({ data: _, resultError: __, runId: ___, ...job }: JobStatus): JobStatus {
   const failures = job.failures.map(failure => ({ ...failure, reason: '' }))
   const postponed = job.postponed && { postponed: { ...job.postponed, reason: '' } }
-  return { ...job, ...postponed, name: null, progress: null, result: null, failures, fields: {} }
+  const wait = job.wait && {
+    wait: { ...job.wait, name: '', ...(job.wait.signal !== undefined && { signal: '' }) },
+  }
+  return { ...job, ...postponed, ...wait, name: null, progress: null, result: null, failures, fields: {} }
 }

@@ -14,6 +14,7 @@ const USES = [
   { use: 'send', label: 'Sends jobs to the queues', hint: 'emails' },
   { use: 'work', label: 'Runs the jobs of the queues', hint: 'emails, billing.*' },
   { use: 'manage', label: 'Lists, retries and removes jobs of the queues', hint: 'emails' },
+  { use: 'watch', label: 'Only reads the jobs and results of the queues', hint: 'exports' },
   { use: 'produce', label: 'Writes the topics', hint: 'bills.*' },
   { use: 'consume', label: 'Reads the topics', hint: 'orders, payments' },
 ] as const
@@ -25,6 +26,7 @@ export function CreateUser({ roles, close }: Closable & { readonly roles: readon
     send: '',
     work: '',
     manage: '',
+    watch: '',
     produce: '',
     consume: '',
   })
@@ -42,7 +44,10 @@ export function CreateUser({ roles, close }: Closable & { readonly roles: readon
   const run = async (): Promise<void> => {
     const acls = applicationAcls(`User:${name}`, {
       ...Object.fromEntries(USES.map(({ use }) => [use, namesOf(use)])),
-      topicsOfQueues: await topicsOfQueues([...namesOf('work'), ...namesOf('manage')], describe),
+      topicsOfQueues: await topicsOfQueues(
+        [...namesOf('work'), ...namesOf('manage'), ...namesOf('watch')],
+        describe,
+      ),
     })
     setMade(
       await write(routes.createUser, {

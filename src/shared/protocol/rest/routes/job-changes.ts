@@ -20,7 +20,7 @@ export const changeTrackedJobs = storageRoute({
   schema: {
     summary: 'Adds jobs, and changes their statuses.',
     description:
-      "To add, or to send no changes, needs WRITE on the queue's schedule. `take`, and a change that names a lock, need what a worker needs. All else needs READ and WRITE on the schedule. So does an add that has `past`, replaces a job that waits or runs, names a note in `unless` that does not begin with `deduplication `, or has the id or the fields of a job scheduler of BullMQ. `ifNotes` and `ifJobs` need READ on the schedule. To publish `paused` or `resumed`, ALTER_CONFIGS on the group stands in for READ. Each descendant needs on its own queue what its add would, and one that `adopts` needs READ there too. To remove or cancel descendants needs READ and WRITE on their schedules. With `Prefer: no-headers`, the jobs of a `take` may come without their headers.",
+      "To add, to signal, or to send no changes, needs WRITE on the queue's schedule. `take`, and a change that names a lock, need what a worker needs. All else needs READ and WRITE on the schedule. So does an add that has `past`, replaces a job that waits or runs, names a note in `unless` that does not begin with `deduplication `, or has the id or the fields of a job scheduler of BullMQ. `ifNotes` and `ifJobs` need READ on the schedule. To publish `paused` or `resumed`, ALTER_CONFIGS on the group stands in for READ. Each descendant needs on its own queue what its add would, and one that `adopts` needs READ there too. To remove or cancel descendants needs READ and WRITE on their schedules. With `Prefer: no-headers`, the jobs of a `take` may come without their headers.",
     params: QueueParams,
     body: ChangesBody,
     response: { 200: ChangesAnswer },

@@ -71,9 +71,9 @@ export const acknowledgeJobs = storageRoute({
   bodyBytesMax: CHANGES_BYTES_MAX,
   isIdempotent: true,
   schema: {
-    summary: 'Accepts, releases, rejects or renews jobs, by their receipts.',
+    summary: 'Accepts, releases, rejects or renews jobs, or lets them wait, by their receipts.',
     description:
-      'It needs READ on the topics of the receipts too. It answers when all is committed, and may be repeated. A late accept counts, unless the job is dead, or has a status and another worker holds it.',
+      'It needs READ on the topics of the receipts too, and WRITE on those of its events. It answers when all is committed, and may be repeated. A late accept counts, unless the job is dead, or has a status and another worker holds it.',
     params: QueueParams,
     querystring: NameQuery,
     body: AcknowledgeBody,

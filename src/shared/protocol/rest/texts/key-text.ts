@@ -15,6 +15,7 @@ function limitText({ limitedBy, until }: Pick<KeyView, 'limitedBy' | 'until'>): 
     rate: 'at its rate',
     running: 'at max running',
     backoff: 'waits for a retry',
+    wait: 'waits for a job that sleeps, or waits for a signal',
     dead: 'held by a dead job',
   }
   return limitedBy && texts[limitedBy]

@@ -47,6 +47,7 @@ export class Choice {
       sequence: lane.sequence,
       running: lane.running,
       retrying: lane.retrying,
+      suspended: lane.suspended,
       holders: lane.holders,
       weight: lane.weight,
       used: lane.used,

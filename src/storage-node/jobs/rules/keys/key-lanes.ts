@@ -50,6 +50,8 @@ export class Lane {
   running = 0
   retrying = 0
   scheduled = 0
+  /** Those of its scheduled jobs that sleep, or wait for a signal. */
+  suspended = 0
   parents = 0
   /** Its dead jobs that hold it. */
   holders = 0
@@ -270,7 +272,7 @@ export class KeyLanes implements Watcher {
     countUpTo(lane, now)
     if (kind === 'waiting') this.#waitingChanged(lane, list, sortKey, turn, by, now)
     else if (kind === 'parked') countParked(lane, sortKey, sequenceOf(turn), by)
-    else if (kind === 'delayed') lane[hasMark(turn, MARKS.retrying) ? 'retrying' : 'scheduled'] += by
+    else if (kind === 'delayed') countDelayed(lane, turn, by)
     else if (kind !== 'own') lane[kind] += by
     else if (list === 'keyHolds') {
       lane.heldUntil = by > 0 ? sortKey : 0
@@ -399,7 +401,7 @@ export class KeyLanes implements Watcher {
     lane.allowedAtUs = lane.storedAtUs && withinRate(rateOf(rules, lane), lane.storedAtUs, lane.storedSince)
     const stop = stopOf(rules, lane, now)
     // A rate holds its key until it has forgotten all starts. Before that, workers can still make up for their delay.
-    const isUntimed = stop === 'running' || stop === 'backoff' || stop === 'dead'
+    const isUntimed = stop === 'running' || stop === 'backoff' || stop === 'wait' || stop === 'dead'
     lane.wait?.holdUntil(
       isUntimed ? Number.POSITIVE_INFINITY : Math.max(lane.heldUntil, lane.allowedAtUs / 1_000),
       now,
@@ -445,6 +447,11 @@ function isLasting(stop: KeyStop | null): boolean {
 /** A job that was an event is behind those of its partition already. */
 function isSentAfter({ keyHash, sequence, isNextTakenIn }: Lane, turn = Number.POSITIVE_INFINITY): boolean {
   return sequence > turn && keyHash !== NO_KEY && !isNextTakenIn
+}
+
+function countDelayed(lane: Lane, turn: Turn, by: 1 | -1): void {
+  lane[hasMark(turn, MARKS.retrying) ? 'retrying' : 'scheduled'] += by
+  if (hasMark(turn, MARKS.suspended)) lane.suspended += by
 }
 
 function countParked(lane: Lane, events: number, turn: number, by: 1 | -1): void {

@@ -9,8 +9,8 @@ export type KeyRules = Pick<
   'isFair' | 'isOrdered' | 'deadHoldsKey' | 'runningPerKey' | 'ratePerKey' | 'jobsPerKey'
 >
 
-/** `backoff`: under order by key, an earlier job is in one. `dead`: an earlier job has died. */
-export type KeyStop = 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'dead'
+/** `backoff`: under order by key, an earlier job is in one. `wait`: one sleeps, or waits for a signal. `dead`: an earlier job has died. */
+export type KeyStop = 'paused' | 'hold' | 'rate' | 'running' | 'backoff' | 'wait' | 'dead'
 
 /** A limit that is left out is that of the queue, and 0 is none. */
 export type OwnLimits = {
@@ -36,6 +36,7 @@ export type LaneState = {
   readonly keyHash: number
   readonly running: number
   readonly retrying: number
+  readonly suspended: number
   readonly holders: number
   readonly heldUntil: number
   readonly allowedAtUs: number
@@ -73,6 +74,7 @@ export function stopOf(rules: KeyRules, lane: LaneState, now: number): KeyStop |
   if (rules.deadHoldsKey && lane.holders > 0) return 'dead'
   if (freeSlotsOf(rules, lane) === 0) return 'running'
   if (rules.isOrdered && lane.retrying > 0 && lane.keyHash !== NO_KEY) return 'backoff'
+  if (rules.isOrdered && lane.suspended > 0 && lane.keyHash !== NO_KEY) return 'wait'
   const rate = rateOf(rules, lane)
   return rate !== null && allowanceOf(rate, lane.allowedAtUs, now) === 0 ? 'rate' : null
 }
@@ -106,7 +108,7 @@ export function endOf(stop: KeyStop | null, rules: KeyRules, lane: LaneState): n
 
 /** True for a stop that somebody has asked for, so that the age of its jobs is no sign of trouble. */
 export function isHeld(stop: KeyStop | null): boolean {
-  return stop === 'paused' || stop === 'hold' || stop === 'rate'
+  return stop === 'paused' || stop === 'hold' || stop === 'rate' || stop === 'wait'
 }
 
 /** Returns the most unfinished jobs that a key may have; 0: any number. */

@@ -62,7 +62,8 @@ export function refillOf(parking: Parking, lane: KeyLoad, turns: number): number
   const room = Math.max(0, quotaOf(parking, lane) - lane.takenIn)
   if (!needsKeptTurns(rules, lane)) return room
   // The same numbers serve again and again. So no earlier job of the key may be left that could come back to its place.
-  const isClear = lane.running + lane.retrying === 0 && !(rules.deadHoldsKey && lane.holders > 0)
+  const isClear =
+    lane.running + lane.retrying + lane.suspended === 0 && !(rules.deadHoldsKey && lane.holders > 0)
   return lane.isBehindParked && isClear ? Math.min(turns, Math.max(1, room)) : 0
 }
 

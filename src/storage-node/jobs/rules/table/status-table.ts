@@ -33,6 +33,10 @@ export const LISTS = [
   'keySettings',
   'aliases',
   'parked',
+  'mailboxes',
+  'waiters',
+  'outbox',
+  'outboxBatches',
 ] as const
 export type List = (typeof LISTS)[number]
 

@@ -1,7 +1,15 @@
 // How the *turn* of a row is packed. It is one number, since releases store and read it as that. Its whole part orders the rows with one
 // sort key, and its fraction has *marks*, by which jobs are counted without reading their statuses. Only this folder can look into it.
 
-import { hasChosenJobId, hasDeadLetter, isCancelled, isFinished, type Status, sortKeyOf } from '../status.ts'
+import {
+  hasChosenJobId,
+  hasDeadLetter,
+  isCancelled,
+  isFinished,
+  isRetrying,
+  type Status,
+  sortKeyOf,
+} from '../status.ts'
 import type { List, Placing, Row } from './status-table.ts'
 
 export const MARKS = {
@@ -26,6 +34,8 @@ export const MARKS = {
   notCancelled: 4,
   /** A failed job holds its key. */
   holdsKey: 1,
+  /** A delayed job sleeps, or waits for a signal. */
+  suspended: 1,
   /** A completed job of BullMQ keeps its chosen id taken. */
   keepsId: 1,
 } as const
@@ -79,7 +89,8 @@ export function placingOfJob(status: Status, isNextRun: boolean): Placing {
 }
 
 function marksOfJob(status: Status): number {
-  if (status.list === 'delayed') return MARKS.known | (status.starts > 0 ? MARKS.retrying : 0)
+  if (status.list === 'delayed')
+    return MARKS.known | (status.wait ? MARKS.suspended : isRetrying(status) ? MARKS.retrying : 0)
   if (status.list === 'ready') return status.origin === undefined ? 0 : MARKS.takenIn
   if (status.list === 'completed') return hasChosenJobId(status) ? MARKS.keepsId : 0
   if (status.list !== 'failed') return 0

@@ -40,6 +40,13 @@ export async function endAll(
     const resultError = changed.results[i]!.error!.message
     await endEach([i], () => ({ ...endings[i]!, end, resultError }))
   }
+  // Without its events it must not complete.
+  for (const [i, { durable, end: given, ...ending }] of endings.entries()) {
+    const { error } = changed.results[i]!
+    if (durable?.events === undefined || error?.code !== 'MESSAGE_TOO_LARGE') continue
+    const reason = `its events cannot be stored: ${error.message}`
+    await endEach([i], () => ({ ...ending, end: { lock: given.lock!, outcome: 'released', reason } }))
+  }
   // After the write, since the removal may have been in the same transaction.
   for (const [i, ending] of endings.entries())
     if (changed.results[i]!.error !== undefined && !ending.renews) endDropped(ending.end.lock ?? 0)
@@ -49,7 +56,7 @@ export async function endAll(
 
 function endOne(
   transaction: Transaction,
-  { hash, renews, partition, offset, end: given, resultError, holdsQueue }: Ending,
+  { hash, renews, partition, offset, end: given, resultError, holdsQueue, durable }: Ending,
 ): ChangeResult {
   const attempt = { partition, offset, lock: given.lock ?? 0 }
   const status = transaction.statusAt(transaction.store.table.get([hash[0]!, hash[1]!]))
@@ -57,7 +64,8 @@ function endOne(
   if (status === undefined) return refusal('UNKNOWN_JOB', '')
   if (renews) return renew(transaction, status, attempt)
   const asked = holdsQueue ? { ...given, holdsQueue } : given
-  const own = resultError === undefined ? asked : withoutResult(status, resultError)
+  const plain = resultError === undefined ? asked : withoutResult(status, resultError)
+  const own = durable === undefined ? plain : { ...plain, ...durable }
   return end(transaction, status, attempt, status.children === undefined ? own : { ...own, hasReceipt: true })
 }
 

@@ -10,6 +10,8 @@ import { logAfter, shownLineCount } from '../../rules/job-log.ts'
 import { partsIdOf } from '../../rules/names.ts'
 import { hasLostChildren } from '../../rules/parent-steps.ts'
 import { endRule, isFinished, type Status, stateOf } from '../../rules/status.ts'
+import { signal } from '../durable/signals.ts'
+import { stepFault, withoutSteps, withStep } from '../durable/stored-steps.ts'
 import { jobOf } from '../find-job.ts'
 import type { StoredLine } from '../reads/views.ts'
 import type { OpenTransaction } from '../transaction.ts'
@@ -44,6 +46,7 @@ export function apply(open: OpenTransaction, change: Change, context: ChangeCont
   if (change.moveAll) return moveAll(open, change.moveAll)
   if (change.removeAll) return removeAll(open, change.removeAll)
   if (change.removeNotes) return removeNotes(open, change.removeNotes)
+  if (change.signal) return signal(open, change.signal, context.takeRows)
   if (change.freeIds) return freeIds(open, change.freeIds)
   return open.run(transaction => applyOne(transaction, change, context))
 }
@@ -69,6 +72,7 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
 
   const named = (change.end ??
     change.update ??
+    change.step ??
     change.log ??
     change.move ??
     change.remove ??
@@ -82,7 +86,7 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
   if (change.remove) return remove(transaction, status, change.remove, context)
   if (change.detach) return detach(transaction, status)
   if (change.cancel) return cancelBelow(transaction, status, change.cancel, reach)
-  const { lock } = (change.end ?? change.update ?? change.log ?? change.attach)!
+  const { lock } = (change.end ?? change.update ?? change.step ?? change.log ?? change.attach)!
   const attempt = lock === undefined ? undefined : { token: lock }
   if (change.end) {
     // BullMQ's `moveToWait` puts a job at the very front, as on Redis. That knows no keys, whose order must hold.
@@ -94,6 +98,7 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
   }
   if (attempt !== undefined && endRule(status, attempt) !== 'end')
     return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
+  if (change.step) return takeRows(0) ?? step(transaction, status, change.step)
   if (change.attach) return takeRows(0) ?? attach(transaction, status, change.attach, context)
   return (
     takeRows(0) ??
@@ -126,6 +131,13 @@ function update(
   transaction.put(progress === undefined ? status : { ...status, progress })
   if (progress !== undefined) transaction.emit({ event: 'progress', id, progress }, status)
   return { id }
+}
+
+function step(transaction: Transaction, status: Status, { name, result }: ChangeOf<'step'>): ChangeResult {
+  const fault = stepFault(status, result)
+  if (fault !== null) return refusal('MESSAGE_TOO_LARGE', fault)
+  transaction.put(withStep(transaction, status, { name, kind: 'step', result: result ?? null }))
+  return { id: status.id }
 }
 
 function log(
@@ -183,11 +195,16 @@ export function move(transaction: Transaction, before: Status, given: ChangeOf<'
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  const job = takeBack(transaction, status, given.leavesChildren)
-  if (isRefusal(job)) return job
+  // With its steps, a job that has completed would have nothing left to do.
+  const resetsSteps = resets.includes('steps') || before.list === 'completed'
+  if (before.wait?.signal !== undefined && !resetsSteps)
+    return wrongState(before, 'WRONG_JOB_STATE', 'and waits for a signal. Send that, or reset its steps')
+  const taken = takeBack(transaction, status, given.leavesChildren)
+  if (isRefusal(taken)) return taken
+  const job = resetsSteps ? withoutSteps(transaction, taken) : taken
   const { lifo, leavesChildren } = given
   const dueAt = dueAtOf(transaction, given)
-  const moved = carryOut(transaction, job, { type: 'move', dueAt, lifo, leavesChildren })
+  const moved = carryOut(transaction, job, { type: 'move', dueAt, lifo, leavesChildren, resetsSteps })
   return { id: moved.id, state: stateOf(moved) }
 }
 

@@ -1,3 +1,4 @@
+import type { Ending } from '../../../../shared/protocol/peers/leader-messages.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
 import { resultFault } from '../../../../shared/protocol/rest/status-limits.ts'
 import { type AttemptName, isAttempt } from '../../rules/attempt.ts'
@@ -7,6 +8,9 @@ import { isOfBullmq } from '../../rules/family.ts'
 import type { Status } from '../../rules/status.ts'
 import { endRule, isFinished, stateOf } from '../../rules/status.ts'
 import { isUnborn } from '../../rules/table/link-rows.ts'
+import { addToOutbox, outboxFault } from '../durable/event-rows.ts'
+import { takeKeptSignal } from '../durable/signals.ts'
+import { stepFault, withoutSteps } from '../durable/stored-steps.ts'
 import { holdKeyOf } from '../keys/key-rows.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { type ChangeContext, withMoreChildren } from './children.ts'
@@ -18,7 +22,11 @@ import { carryOut, isRefusal, refusal, withFields, wrongState } from './steps.ts
 import { childResultError } from './tell-parent.ts'
 
 export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'> &
-  Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'>
+  Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'> &
+  NonNullable<Ending['durable']>
+
+/** A job whose events find no room runs again after this time. */
+const FULL_OUTBOX_MS = 30_000
 
 /** Ends an attempt. `name` left out: whichever attempt runs. */
 export function end(
@@ -36,6 +44,8 @@ export function end(
   // Its lock has expired, so it is back already. The end of its attempt would reset its count of stalls.
   if (before.list !== 'active' && isGivingBack(given))
     return { id, state: stateOf(before), at: transaction.now }
+  const instead = endInstead(transaction, before, given)
+  if (instead !== null) return end(transaction, before, name, instead, context)
   const { store } = transaction
   const error =
     given.result &&
@@ -49,7 +59,9 @@ export function end(
   const windowEnd = given.wasUnseen && given.outcome === 'postponed' ? before.claim?.windowEnd : undefined
   if (windowEnd !== undefined) leaveWindow(transaction, windowEnd)
   if (given.holdsKeyMs !== undefined) holdKeyOf(transaction, before, given.holdsKeyMs)
-  const status = carryOut(transaction, job, { ...given, type: 'end' })
+  const ending = given.resetsSteps ? withoutSteps(transaction, job) : job
+  const status = takeKeptSignal(transaction, carryOut(transaction, ending, { ...given, type: 'end' }))
+  if (given.events !== undefined && status.list === 'completed') addToOutbox(transaction, given.events)
   // The hold of the queue has begun a moment earlier, and must not end before its own job is due.
   const { direct, now } = transaction
   if (
@@ -62,6 +74,14 @@ export function end(
   if (given.metrics !== undefined && isFinished(status))
     countInMinute(transaction, status.list, given.metrics)
   return { id, state: stateOf(status), at: transaction.now }
+}
+
+/** An acknowledgement has no refusal. So one whose wait or events cannot be stored ends its attempt in another way. */
+function endInstead(transaction: Transaction, job: Status, { wait, events }: End): End | null {
+  const ofWait = wait && stepFault(job)
+  if (ofWait) return { outcome: 'failed', reason: ofWait }
+  const ofEvents = events && outboxFault(transaction, events)
+  return ofEvents ? { outcome: 'postponed', reason: ofEvents, delayMs: FULL_OUTBOX_MS } : null
 }
 
 /** In BullMQ a job cannot complete without its children, nor wait beside one that has failed it. */

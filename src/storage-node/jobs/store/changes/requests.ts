@@ -56,8 +56,8 @@ export function mayJoin({ body, staged }: ChangeRequest): boolean {
   return (
     staged === undefined &&
     body.changes.every(
-      ({ add, end, take, update, log, attach }) =>
-        (add ?? end ?? take ?? update ?? log ?? attach) !== undefined,
+      ({ add, end, take, update, step, log, attach }) =>
+        (add ?? end ?? take ?? update ?? step ?? log ?? attach) !== undefined,
     )
   )
 }

@@ -15,9 +15,11 @@ import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts
 import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
 import { idHash } from '../../log/id-hash.ts'
 import type { Deletion } from '../../rules/life.ts'
-import { advance, type Command } from '../../rules/life.ts'
+import { advance, type Command, outcomeOfWait } from '../../rules/life.ts'
 import { partsIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isFinished, type Status, stateOf } from '../../rules/status.ts'
+import { withoutSteps, withStep } from '../durable/stored-steps.ts'
+import { followWait } from '../durable/waiters.ts'
 import type { DirectEnd } from '../effects.ts'
 import type { NewEvent, Transaction } from '../transaction.ts'
 import { noteSettled } from '../version.ts'
@@ -101,7 +103,10 @@ export function timeError(
 /** Takes one step in the life of a job, and stores all that follows from it. Returns its next status. */
 export function carryOut(transaction: Transaction, before: Status, command: Command): Status {
   const step = advance(before, command, transaction.nextMoment())
-  const { status, events } = withResultApart(transaction, step)
+  const { status: next, events } = withResultApart(transaction, step)
+  const waited = outcomeOfWait(before, command, next)
+  const status = waited === null ? next : withStep(transaction, next, waited)
+  followWait(transaction, before, step.isKept ? status : null)
   const hasEnded = !step.isKept || isFinished(status)
   for (const event of events) transaction.emit(hasEnded ? { ...event, ...runOf(status) } : event, status)
   if (isFinished(status) && !isFinished(before)) transaction.count(status.list)
@@ -192,6 +197,7 @@ export function forget(transaction: Transaction, status: Status, why: Deletion =
   if (status.children !== undefined) giveOrder(transaction, status, 'release')
   transaction.deletePart('data', partsIdOf(status))
   dropResult(transaction, status)
+  withoutSteps(transaction, status)
   dropLogLines(transaction, status, status.log?.end ?? 0)
   if (status.note !== undefined && dropNoteOf(transaction, status) && !isFinished(status))
     dropSuccessor(transaction, status.note)

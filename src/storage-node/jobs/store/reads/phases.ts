@@ -38,7 +38,9 @@ export async function statusCountsOf(store: Store): Promise<StatusCounts> {
     lists.reduce((sum, list) => sum + table.countMarked(list, MARKS.nextRun), 0)
   const retryingNextRuns = table.countMarked('delayed', MARKS.nextRun | MARKS.retrying)
   const cancelled = table.countMarked('failed', MARKS.cancelled)
+  const suspended = table.countMarked('delayed', MARKS.suspended)
   const counts = {
+    ...(suspended > 0 && { suspended }),
     ...(cancelled > 0 && { cancelled }),
     retrying: table.count('retrying'),
     dead: table.count('failed') - table.countMarked('failed', MARKS.letterDue),

@@ -1,5 +1,6 @@
 // What clients read of jobs.
 
+import type { Soon } from '../../../../shared/base/soon.ts'
 import type {
   EventsAnswer,
   JobEvent,
@@ -19,6 +20,7 @@ import type { List, Row, StatusTable } from '../../rules/table/status-table.ts'
 import { minutesOf } from '../changes/minute-counts.ts'
 import { resultIn } from '../changes/results.ts'
 import { jobIn } from '../changes/steps.ts'
+import { stepsOf } from '../durable/stored-steps.ts'
 import { jobMeantBy, jobOf, jobOfRun } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { StoredEvents, StoredNote } from '../transaction.ts'
@@ -60,6 +62,8 @@ export function viewOf(status: Status, lock: number | null = null): JobStatus {
   if (status.formerId !== undefined) view.givenId = status.formerId
   if (status.resultError !== undefined) view.resultError = status.resultError
   if (status.postponed !== undefined) view.postponed = status.postponed
+  if (status.steps !== undefined) view.stepCount = status.steps.count
+  if (status.wait !== undefined) view.wait = status.wait as NonNullable<JobStatus['wait']>
   if (isCancelled(status)) view.isCancelled = true
   if (parent !== undefined) view.parent = { ...childNameOf(parent), link: parent.token }
   if (children !== undefined) {
@@ -167,12 +171,12 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
     bytes += view === undefined ? 0 : JSON.stringify(view).length
     if (bytes >= LISTED_BYTES) break
   }
-  if (body.log !== undefined) {
-    const { id, runId } = body.log
-    const isByName = body.withNamesakes === true && id !== undefined && runId === undefined
-    const job = await (isByName ? jobMeantBy(store, id) : store.read(reader => jobOf(reader, body.log!)))
-    answer.log = await logOf(store, job)
-  }
+  const named = (which: NonNullable<ReadBody['log']>): Soon<Status | undefined> =>
+    body.withNamesakes === true && which.id !== undefined && which.runId === undefined
+      ? jobMeantBy(store, which.id)
+      : store.read(reader => jobOf(reader, which))
+  if (body.log !== undefined) answer.log = await logOf(store, await named(body.log))
+  if (body.steps !== undefined) answer.steps = await stepsOf(store, await named(body.steps))
   const noteRows = body.sortedNotes
     ? pageOf(table, 'sortedNotes', body.sortedNotes)
     : body.notes?.map(name => store.rowOf('note', name))

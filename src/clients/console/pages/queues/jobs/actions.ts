@@ -30,7 +30,8 @@ export const ACTIONS: readonly Action[] = [
     label: jobs => `Run ${jobs} now`,
     name: 'retry',
     phases: ['scheduled', 'retrying'],
-    effect: 'Its delay or backoff ends. A job keeps the count of its attempts.',
+    effect:
+      'Its delay, backoff or sleep ends. A job keeps the count of its attempts. One that waits for a signal goes on waiting.',
     done: 'made due',
   },
   {
@@ -53,9 +54,10 @@ export function hasAddress({ id, offset, status }: FoundJob): boolean {
   return id !== null || offset !== null || Boolean(status.id)
 }
 
-export function canTake({ phases }: Action, job: FoundJob, { onQueue, onSchedule }: Rights): boolean {
+export function canTake({ name, phases }: Action, job: FoundJob, { onQueue, onSchedule }: Rights): boolean {
   const phase = job.phase
   if (!phases.includes(phase) || !hasAddress(job)) return false
+  if (name === 'retry' && job.status.wait?.signal !== undefined) return false
   return onQueue && (onSchedule || (phase !== 'scheduled' && phase !== 'completed'))
 }
 

@@ -48,7 +48,10 @@ export function RunAgain(props: Props): VNode {
         verb="Run again"
         run={() => change(props, { move: { ...nameOf(props), from: ['completed'], resets: ['attempts'] } })}
       >
-        <p>It has completed. It becomes available again with all its attempts, and its result is deleted.</p>
+        <p>
+          It has completed. It becomes available again with all its attempts, and its result and steps are
+          deleted.
+        </p>
       </ActionForm>
     </Dialog>
   )

@@ -160,6 +160,7 @@ const OF_KEY = {
   rate: 'its key is at its rate limit',
   running: 'its key runs as many jobs as it may',
   backoff: 'an earlier job of its key waits for a retry',
+  wait: 'an earlier job of its key sleeps, or waits for a signal',
   dead: 'a dead job holds its key',
 }
 

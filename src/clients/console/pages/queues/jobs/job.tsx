@@ -8,6 +8,7 @@ import type { Content } from '../../../../../shared/protocol/rest/record-schemas
 import { requestOf } from '../../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
+import { waitText } from '../../../../../shared/protocol/rest/texts/step-text.ts'
 import { queueRequest } from '../../../api/client.ts'
 import { useRead } from '../../../api/use-read.ts'
 import { Command, Copy, Empty, Facts, Mark, Problem, Time, Title } from '../../../parts/basics.tsx'
@@ -22,6 +23,7 @@ import { Failures } from './failures.tsx'
 import { Flow, JobLink } from './flow.tsx'
 import { commandOf, type JobAddress, keyHref, keyOf, titleOf, whichOf } from './job-address.ts'
 import { Progress } from './progress.tsx'
+import { SendSignal, Steps } from './steps.tsx'
 
 const SHOWN_CHARACTERS = 64 * 1024
 /** The rest of the address is that of the list from which the job was opened. */
@@ -119,6 +121,11 @@ function OneJob({
           {ofStatus && phase === 'completed' && (
             <Opener label="Run again">{close => <RunAgain {...ofStatus} close={close} />}</Opener>
           )}
+          {rights.onSchedule && phase !== 'completed' && (status.wait ?? status.stepCount) !== undefined && (
+            <Opener label="Send signal">
+              {close => <SendSignal queue={queue.name} status={status} close={close} onDone={onDone} />}
+            </Opener>
+          )}
           {ACTIONS.filter(action => canTake(action, job, rights)).map(action => (
             <button key={action.verb} type="button" onClick={() => ask(action)}>
               {action.verb}
@@ -128,6 +135,7 @@ function OneJob({
       </div>
       <Facts of={timesOf(job)} />
       <Failures job={job} />
+      {status.stepCount !== undefined && <Steps queue={queue.name} status={status} />}
       {status.children && (
         <Flow queue={queue.name} status={status} mayChange={Boolean(ofStatus)} onDone={onDone} />
       )}
@@ -157,6 +165,7 @@ function factsOf(
       ) : (
         phase
       ),
+    ...(status.wait && { 'Waits for': printable(waitText(status)!) }),
     ...(status.holdsKey && { 'Holds its key': 'until it is retried or removed' }),
     ...(job.runId && { 'Run id': printable(job.runId) }),
     ...(status.parent && { Parent: <JobLink job={status.parent} /> }),

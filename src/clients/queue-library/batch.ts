@@ -1,0 +1,76 @@
+import { invalid } from './errors.ts'
+import type { BatchHandler, BatchJob, Job } from './types.ts'
+
+/** Stands for the attempt of one job. */
+type Member = object
+type Outcome = { readonly result: unknown } | { readonly error: unknown }
+
+/** Jobs that share one call of a handler. Each keeps its own attempt, with its lock, reports and verdict. */
+export class Batch<Value> {
+  readonly #handler: BatchHandler<Value>
+  /** In their order. Null: its value is still being parsed. */
+  readonly #jobs: Map<Member, BatchJob<Value> | null>
+  readonly #outcomes = new Map<Member, Outcome>()
+  readonly #ended = Promise.withResolvers<Outcome>()
+  #missing: number
+  #isOver = false
+
+  constructor(members: readonly Member[], handler: BatchHandler<Value>) {
+    this.#handler = handler
+    this.#jobs = new Map(members.map(member => [member, null]))
+    this.#missing = members.length
+  }
+
+  /** True: all its attempts have ended. */
+  get isEmpty(): boolean {
+    return this.#jobs.size === 0
+  }
+
+  /** Takes the place of the handler for one job. */
+  async join(member: Member, job: Job<Value>): Promise<unknown> {
+    const decide = (outcome: Outcome): void => {
+      if (this.#isOver)
+        throw invalid(`the outcome of job ${job.id} comes after the end of its handler. Await it there`)
+      this.#outcomes.set(member, outcome)
+    }
+    this.#jobs.set(
+      member,
+      Object.assign(job, {
+        succeed: (result?: unknown) => decide({ result }),
+        fail: (error: unknown) => decide({ error }),
+        sleep: refuseWait,
+        waitForSignal: refuseWait,
+      }),
+    )
+    this.#arrived()
+    const ofAll = await this.#ended.promise
+    const outcome = this.#outcomes.get(member) ?? ofAll
+    if ('error' in outcome) throw outcome.error
+    return outcome.result
+  }
+
+  /** To be called when an attempt has ended, also one that never came to its handler. */
+  leave(member: Member): void {
+    const isMissing = this.#jobs.get(member) === null
+    this.#jobs.delete(member)
+    if (isMissing) this.#arrived()
+  }
+
+  #arrived(): void {
+    if (--this.#missing > 0 || this.isEmpty) return
+    const end = (outcome: Outcome): void => {
+      this.#isOver = true
+      this.#ended.resolve(outcome)
+    }
+    void Promise.try(this.#handler, [...this.#jobs.values()] as BatchJob<Value>[]).then(
+      () => end({ result: undefined }),
+      error => end({ error }),
+    )
+  }
+}
+
+async function refuseWait(): Promise<never> {
+  throw invalid(
+    'a job of a batch cannot sleep or wait for a signal, since the others would wait with it. Use work',
+  )
+}

@@ -1,0 +1,17 @@
+import type { JobStep } from '../durable-schemas.ts'
+import type { JobStatus } from '../status-schemas.ts'
+
+/** Null: the job is in no wait. Names are empty for a caller who may not read it. */
+export function waitText({ wait }: JobStatus): string | null {
+  if (wait === undefined) return null
+  const [what, name] =
+    wait.signal === undefined ? ['the end of its sleep', wait.name] : ['a signal', wait.signal]
+  return name === '' ? what : `${what}: ${name}`
+}
+
+/** Says what has come of a step. */
+export function stepOutcomeText({ kind, result }: JobStep): string {
+  if (kind === 'sleep') return 'has slept'
+  if (kind === 'signal') return result === null ? 'has timed out' : 'has got its signal'
+  return 'has run'
+}

@@ -1,0 +1,85 @@
+// A signal and the wait for it meet in whichever order they come: each looks for the other in the transaction that stores it.
+
+import { SIGNAL_KEEP_MS } from '../../../../shared/protocol/rest/durable-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import { type Addressee, takenBy, withSignal } from '../../rules/mailbox.ts'
+import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
+import { isFinished, type Status } from '../../rules/status.ts'
+import type { CapacityCheck } from '../capacity.ts'
+import { carryOut, keyHashOf, refusal, wrongState } from '../changes/steps.ts'
+import { jobOfRun, NAMESAKES_READ, namesakesOf } from '../find-job.ts'
+import type { OpenTransaction, Transaction } from '../transaction.ts'
+import { mailboxOf, putMailbox } from './mailboxes.ts'
+import { firstWaiterOf } from './waiters.ts'
+
+type Given = ChangeOf<'signal'>
+
+export async function signal(
+  open: OpenTransaction,
+  given: Given,
+  takeRows: CapacityCheck,
+): Promise<ChangeResult> {
+  const { runId, key, name } = given
+  const id = given.id?.toWellFormed()
+  if ([id, runId, key].filter(one => one != null).length !== 1)
+    return refusal('INVALID_REQUEST', 'give the signal one of id, runId and key')
+  const namesakes = id === undefined ? [] : await namesakesOf(open.store, id, NAMESAKES_READ)
+  return open.run(transaction => {
+    if (key != null) {
+      const keyHash = keyHashOf(key)!
+      return send(transaction, { keyHash }, firstWaiterOf(transaction, keyHash, name), given, takeRows)
+    }
+    const job = id === undefined ? jobOfRun(transaction, runId!) : meantAmong(transaction, [id, ...namesakes])
+    if (job?.list === 'completed') return wrongState(job, 'WRONG_JOB_STATE', 'and takes no signal')
+    if (job !== undefined) return send(transaction, { runId: runIdOfJob(job) }, job, given, takeRows)
+    if (id !== undefined) return send(transaction, { id }, undefined, given, takeRows)
+    return refusal(
+      'UNKNOWN_JOB',
+      `no job has the run id ${JSON.stringify(runId)}; it may be finished and no longer kept`,
+    )
+  })
+}
+
+/** An id means an unfinished job, or else the newest. */
+function meantAmong(transaction: Transaction, rows: readonly string[]): Status | undefined {
+  const all = rows.flatMap(id => transaction.status(id) ?? [])
+  return all.find(job => !isFinished(job)) ?? all[0]
+}
+
+/** `job`: the one that is meant, if that is known. */
+function send(
+  transaction: Transaction,
+  to: Addressee,
+  job: Status | undefined,
+  { name, value, keepMs = SIGNAL_KEEP_MS }: Given,
+  takeRows: CapacityCheck,
+): ChangeResult {
+  const isAwaited = job?.wait?.signal === name
+  const before = isAwaited ? { to, name, signals: [] } : mailboxOf(transaction, to, name)
+  const box = withSignal(before, { value, until: transaction.now + ('runId' in to ? 0 : keepMs) })
+  if (typeof box === 'string') return refusal('MESSAGE_TOO_LARGE', box)
+  // A signal for a job that exists may be all that lets a full queue move again.
+  const refused = takeRows(Number(job === undefined && before.signals.length === 0))
+  if (refused !== null) return refused
+  if (isAwaited) carryOut(transaction, job, { type: 'signal', value })
+  else putMailbox(transaction, box)
+  return { ...(job && { id: givenIdOf(job) }), isDelivered: isAwaited }
+}
+
+/** For a job that has just begun to wait. Returns it as it is afterwards. */
+export function takeKeptSignal(transaction: Transaction, job: Status): Status {
+  const { wait, keyHash, addedAt } = job
+  if (wait?.signal === undefined) return job
+  const all = [
+    { id: givenIdOf(job) },
+    { runId: runIdOfJob(job) },
+    ...(keyHash === undefined ? [] : [{ keyHash }]),
+  ]
+  for (const to of all) {
+    const taken = takenBy(mailboxOf(transaction, to, wait.signal), addedAt)
+    if (taken === null) continue
+    putMailbox(transaction, taken.left)
+    return carryOut(transaction, job, { type: 'signal', value: taken.value })
+  }
+  return job
+}
