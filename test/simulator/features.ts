@@ -11,6 +11,7 @@ import { KEY_COUNTERS } from './keys/counters.ts'
 import { QUEUE_COUNTERS } from './queues/counters.ts'
 import { SCHEMA_COUNTERS } from './schemas/counters.ts'
 import { SHARE_COUNTERS } from './shares/counters.ts'
+import { STEP_COUNTERS } from './steps/counters.ts'
 import { SUBSCRIPTION_COUNTERS } from './subscriptions/counters.ts'
 import { TIER_COUNTERS } from './tiers/counters.ts'
 import { UPGRADE_COUNTERS } from './upgrades/counters.ts'
@@ -29,6 +30,7 @@ export const FEATURES = {
   keys: { share: 0.2, counters: KEY_COUNTERS },
   subscriptions: { share: 0.2, counters: SUBSCRIPTION_COUNTERS },
   shares: { share: 0.2, counters: SHARE_COUNTERS },
+  steps: { share: 0.2, counters: STEP_COUNTERS },
 }
 
 export type Feature = keyof typeof FEATURES

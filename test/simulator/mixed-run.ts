@@ -15,6 +15,7 @@ import { QueueTrials } from './queues/trials.ts'
 import { type RunOptions, type RunResult, resultOf } from './run.ts'
 import { SchemaChanges } from './schemas/schema-changes.ts'
 import { SharesRun } from './shares/run.ts'
+import { DurableQueue } from './steps/durable-queue.ts'
 import { SubscribedQueue } from './subscriptions/subscribed-queue.ts'
 import { Tiering } from './tiers/tiering.ts'
 import { Upgrading } from './upgrades/upgrading.ts'
@@ -25,7 +26,7 @@ export type MixedRunOptions = RunOptions & { readonly brokers: number; readonly 
 export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult> {
   const has = (feature: Feature): boolean => options.features.includes(feature)
   const hasClients = has('clients')
-  const hasOtherQueues = has('queues') || has('keys') || has('subscriptions')
+  const hasOtherQueues = has('queues') || has('keys') || has('subscriptions') || has('steps')
   const layers: Layer[] = [
     ...(has('hosts') ? [new SharedHosts()] : []),
     ...(has('schemas') ? [new SchemaChanges()] : []),
@@ -35,6 +36,7 @@ export async function runMixedSeed(options: MixedRunOptions): Promise<RunResult>
       : []),
     ...(has('keys') ? [new FairQueue(), new OrderedQueue()] : []),
     ...(has('subscriptions') ? [new SubscribedQueue()] : []),
+    ...(has('steps') ? [new DurableQueue()] : []),
     ...(has('copies') ? [new Copying()] : []),
     ...(has('clones') ? [new Cloning()] : []),
     ...(has('tiers')

@@ -20,6 +20,7 @@ import { RESTORE_BUGS } from './restores.ts'
 import { SCHEMAS_BUGS } from './schemas.ts'
 import { SHARES_BUGS } from './shares.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
+import { STEPS_BUGS } from './steps.ts'
 import { SUBSCRIPTIONS_BUGS } from './subscriptions.ts'
 import { TIERS_BUGS } from './tiers.ts'
 
@@ -48,6 +49,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...FLOWS_BUGS,
   ...KEYS_BUGS,
   ...SUBSCRIPTIONS_BUGS,
+  ...STEPS_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
   ...RESTORE_BUGS,

@@ -49,6 +49,7 @@ Features of runs with storage nodes. Each seed draws some, and a flag gives one 
   --flows        flows over two queues, which an operator retries, redrives, cancels and purges; memory runs short
   --keys         a fair queue, whose keys have limits and are paused and held; an ordered one with sends and records
   --subscriptions  a queue with a cursor, whose topic is cut, or deleted and made again
+  --steps        jobs that store steps, sleep, wait for signals and publish events; their workers take batches
 
 Examples:
   npm run simulate -- --seeds 300
@@ -92,6 +93,7 @@ function parse(args: readonly string[]) {
       flows: flag,
       keys: flag,
       subscriptions: flag,
+      steps: flag,
       draw: text,
       joins: flag,
       workers: text,
