@@ -125,6 +125,40 @@ async function runEvents() {
   assert.deepEqual(runs[1], [2n ** 62n + 1n, 97])
 }
 
+async function runSteps() {
+  const jobs = await connection.createQueue('approvals')
+  const approved = await connection.createQueue('approved')
+  jobs.work(async job => {
+    const text = await job.step('ocr', () => 'text')
+    await job.sleep('nap', 1)
+    job.publish('approved', { value: await job.waitForSignal('ok') })
+    return text
+  }, QUIET)
+  await jobs.sendSignal('doc', 'ok', 'yes')
+  await jobs.send(1, { id: 'doc' })
+  for await (const { phase } of jobs.watch('doc')) if (phase === 'completed') break
+  assert.deepEqual(
+    (await jobs.steps('doc')).map(({ result }) => result),
+    ['text', undefined, 'yes'],
+  )
+
+  await approved.send('no', { id: 'no' })
+  const values = []
+  approved.workBatch(
+    batch => {
+      for (const job of batch) {
+        values.push(job.value)
+        if (job.value === 'no') job.fail(new Reject('declined'))
+        else job.succeed()
+      }
+    },
+    { size: 2, ...QUIET },
+  )
+  await assert.rejects(approved.result('no'), /declined/)
+  await until(() => values.includes('yes'))
+}
+
+await runSteps()
 await runEvents()
 await runJobs()
 await runKeys()

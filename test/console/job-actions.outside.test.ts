@@ -81,6 +81,24 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     assert.deepEqual(values, ['new-0', 'new-1'])
   })
 
+  test('the page of a job shows its steps and its wait, and sends the signal', async () => {
+    const queue = await dmq.createQueue<null, unknown>('approvals', { topic: false })
+    await queue.send(null, { id: 'doc', keepCompleted: { count: 1 } })
+    queue.work(async job => {
+      await job.step('ocr', () => '<b>text</b>')
+      return job.waitForSignal('approved')
+    })
+    await using visit = await open('queues/approvals?job=doc')
+    await visit.sees(/approved/, '.job')
+    await visit.sees(/ocr.*"<b>text<\/b>"/s)
+    await visit.press('Send signal')
+    await visit.fill({ Value: '{"by": "ops"}' })
+    await visit.sees(/dmq job signal approvals doc --name approved/, 'dialog')
+    await visit.press('Send')
+    assert.deepEqual(await queue.result('doc'), { by: 'ops' })
+    await visit.rows('Steps', rows => rows.length === 2)
+  })
+
   test('the page of a dead job stays with it when its id is used again, and so do its buttons', async () => {
     const queue = await dmq.createQueue<object>('again', { topic: false })
     await queue.send({ text: 'first' }, { id: 'report' })

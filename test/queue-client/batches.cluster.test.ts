@@ -62,6 +62,29 @@ describe('workBatch', () => {
       assert.match(String(outcomes[i]), new RegExp(text))
   })
 
+  for (const [end, options] of [
+    ['its time is over', { timeoutMs: 200 }],
+    ['its worker stops', {}],
+  ] as const)
+    test(`keeps the outcomes of single jobs when ${end}`, async () => {
+      const queue = await newQueue()
+      await queue.sendMany(jobsOf(3))
+      const begun = Promise.withResolvers<void>()
+      const worker = queue.workBatch(
+        ([first, second, third]) => {
+          first!.succeed('fine')
+          second!.fail(new Reject('alone'))
+          begun.resolve()
+          return untilAborted(third!.signal)
+        },
+        { size: 3, wait: '1h', ...options, ...QUIETLY },
+      )
+      await begun.promise
+      if (!('timeoutMs' in options)) await worker.stop({ graceMs: 0 })
+      assert.equal(await queue.result('0'), 'fine')
+      assert.match((await failureOf(queue.result('1'))).message, /alone/)
+    })
+
   test('keeps the order by key, the limit of running jobs and its concurrency', async () => {
     const queue = await newQueue({ order: 'key', maxRunning: 6 })
     await queue.sendMany(jobsOf(80).map(job => ({ ...job, key: `${job.value % 8}` })))

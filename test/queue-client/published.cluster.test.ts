@@ -150,6 +150,18 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   assert.deepEqual((await read('away', 2)).match(/\b[12]$/gm), ['1', '2'])
 })
 
+test('a queue whose leader cannot say whether it has unwritten events is not deleted unasked', async () => {
+  await using cluster = await InnerCluster.start(2)
+  await using dmq = connect({ urls: cluster.storage[0]!.url })
+  await dmq.createQueue('alone', { replicationFactor: 1 })
+  const { image } = cluster.nodes.running[0]!.broker.clusterView
+  const { leader } = image.partition(image.topic('alone.scheduled')!.rows[0]!)
+  await cluster.nodes.kill(leader!)
+  await assert.rejects(cluster.dmq('queue', 'delete', 'alone', '--yes'), /Nothing was deleted/)
+  await cluster.nodes.start(leader!)
+  assert.match(await cluster.dmq('topic', 'describe', 'alone.scheduled'), /alone/)
+})
+
 test('the commands show steps and waits, send a signal, and reset steps', async () => {
   await using cluster = await InnerCluster.start()
   await using dmq = connect({ urls: cluster.storage[0]!.url })

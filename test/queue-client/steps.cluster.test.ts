@@ -79,6 +79,35 @@ describe('a step', () => {
     assert.deepEqual(seen, [0, 1, 2])
   })
 
+  test('that has thrown before a wait throws again after it, and may then be tried again', async () => {
+    const queue = await newQueue()
+    let calls = 0
+    function charge(): string {
+      if (++calls === 1) throw Object.assign(new RangeError('declined'), { code: 402 })
+      return 'charged'
+    }
+    queue.work(async job => {
+      const { name, message, code } = await job.step('charge', charge).then(assert.fail, error => error)
+      await job.sleep('grace', 1)
+      const second = await job.step('charge', charge)
+      await job.sleep('packing', 1)
+      return [name, message, code, second, job.attempt]
+    })
+    assert.deepEqual(await queue.result(await queue.send(1)), ['RangeError', 'declined', 402, 'charged', 1])
+    assert.equal(calls, 2)
+  })
+
+  test('of an available job can be reset', async () => {
+    const queue = await newQueue()
+    const worker = queue.work(async job => [await job.step('one', () => 1), await approval(job)])
+    const id = await queue.send(1)
+    await idle(queue)
+    await worker.stop()
+    await queue.sendSignal(id, 'approved')
+    assert.equal(await queue.retry(id, { resetsSteps: true }), true)
+    assert.deepEqual(await queue.steps(id), [])
+  })
+
   test('belongs to its job, and not to the next one with the id', async () => {
     const queue = await newQueue()
     queue.work(job => job.step('value', () => job.value))
@@ -254,6 +283,34 @@ describe('a signal', () => {
     assert.deepEqual(await Promise.all(ids.map(id => queue.result(id))), Array(4).fill(undefined))
   })
 
+  test('stays with an id whose scheduled job is replaced, and the oldest comes first', async () => {
+    const queue = await newQueue()
+    await queue.send(1, { id: 'a', key: 'k', delay: '1h' })
+    await queue.sendSignal({ key: 'k' }, 'approved', 'first')
+    await queue.sendSignal('a', 'approved', 'second')
+    await queue.send(2, { id: 'a', key: 'k', delayMs: 1 })
+    queue.work(async job => [
+      job.value,
+      await job.waitForSignal('approved', { timeout: 1 }),
+      await job.waitForSignal('approved', { timeout: 1, step: 'again' }),
+    ])
+    assert.deepEqual(await queue.result('a'), [2, 'first', 'second'])
+  })
+
+  test('that has expired reaches no replay of an event from before it', async () => {
+    const queue = await newQueue()
+    const got: unknown[] = []
+    await queue.send(0, { key: 'k', delay: '300d' })
+    await queue.publish(1, { key: 'k' })
+    queue.work(async job => void got.push(await job.waitForSignal('approved', { timeout: 1 })))
+    await until('the event has run', async () => got.length === 1)
+    await queue.sendSignal({ key: 'k' }, 'approved', 'stale', { keep: 0 })
+    await scene.cluster.advance(DAY_MS)
+    await queue.replay({ from: 'earliest' })
+    await until('it has run again', async () => got.length === 2)
+    assert.deepEqual(got, [undefined, undefined])
+  })
+
   test('is delivered once when its response is lost', async () => {
     const queue = await newQueue()
     const relay = await scene.relay()
@@ -273,7 +330,12 @@ describe('a signal', () => {
     assert.match((await failureOf(send())).message, /can have 100 signals/)
     assert.equal((await failureOf(queue.sendSignal({ runId: 'none' }, 'approved'))).code, 'UNKNOWN_JOB')
     assert.equal((await failureOf(queue.sendSignal({} as any, 'approved'))).code, 'INVALID_ARGUMENT')
+    await queue.send(0, { id: 'old', key: 'k', delay: '300d' })
     await scene.cluster.advance(8 * DAY_MS)
+    // The key is never without a job.
+    await queue.send(0, { key: 'k', delay: '300d' })
+    await queue.remove('old')
+    await scene.cluster.advance(2 * DAY_MS)
     await until('they have expired', () =>
       send().then(
         () => true,

@@ -50,6 +50,7 @@ export const STEPS: readonly Step[] = [
   'job list mail --search report',
   'job show mail report',
   'job log mail report',
+  'job signal mail report --name approved --value 1',
   'job reschedule mail report --delay 2h',
   'produce mail --value record --delay 1h --id record',
   'topic delayed mail',

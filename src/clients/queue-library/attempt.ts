@@ -3,13 +3,14 @@ import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/schedule-headers.t
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER } from '../../shared/protocol/rest/status-limits.ts'
+import type { Outcome } from './batch.ts'
 import { QueueError } from './errors.ts'
 import { exactTextOf } from './exact-text.ts'
 import { type Codec, textIn, valueIn } from './job-value.ts'
 import { OwnChildren } from './jobs/children.ts'
 import type { JobCalls } from './jobs/job-calls.ts'
 import { type Reporting, Reports, verdictOf } from './jobs/reports.ts'
-import { Steps, type Wait } from './jobs/steps.ts'
+import { Steps } from './jobs/steps.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
@@ -50,6 +51,8 @@ export class Attempt<Value> {
   /** Only once the handler has used them. */
   #steps: Steps | undefined
   #suspension: PromiseWithResolvers<void> | undefined
+  /** In a batch, a job may have its outcome before its handler ends. */
+  #earlyOutcome: (() => Outcome | undefined) | undefined
   #isLost = false
   #isOver = false
 
@@ -60,7 +63,12 @@ export class Attempt<Value> {
   }
 
   /** `mayBegin` is asked after the value is parsed, which may take a while. */
-  async run(mayBegin: () => boolean, handler: Handler<Value>): Promise<void> {
+  async run(
+    mayBegin: () => boolean,
+    handler: Handler<Value>,
+    earlyOutcome?: () => Outcome | undefined,
+  ): Promise<void> {
+    this.#earlyOutcome = earlyOutcome
     const { queue, calls, parse, codec, report, timeoutMs } = this.#parts
     if (timeoutMs !== undefined) this.#timeout = setTimeout(() => this.#timeOut(), timeoutMs)
     let value: Value
@@ -86,7 +94,7 @@ export class Attempt<Value> {
         calls,
         codec,
         abort: this.#abort,
-        suspend: wait => this.#suspend(wait, reports),
+        suspend: verdict => this.#suspend(verdict, reports),
       })
       if (this.#decided !== null) void this.#steps.close()
       return this.#steps
@@ -132,8 +140,8 @@ export class Attempt<Value> {
   }
 
   /** No `finally` of the handler runs, so its signal tells it to let go of what it holds. */
-  #suspend(wait: Wait, reports: Reports): void {
-    void this.#decide(wait, reports)
+  #suspend(verdict: Verdict, reports: Reports): void {
+    void this.#decide(verdict, reports)
     this.#abort.abort(
       new QueueError(
         'JOB_WAITS',
@@ -189,13 +197,25 @@ export class Attempt<Value> {
 
   #timeOut(): void {
     const error = new QueueError('JOB_TIMEOUT', `the handler took longer than ${this.#parts.timeoutMs} ms`)
-    this.#end({ type: 'release', reason: error.message })
+    const early = this.#earlyVerdict()
+    this.#end(early ?? { type: 'release', reason: error.message })
     this.#abort.abort(error)
-    this.#parts.report(error, this.#job)
+    if (early === undefined) this.#parts.report(error, this.#job)
+  }
+
+  #earlyVerdict(): Verdict | undefined {
+    const outcome = this.#earlyOutcome?.()
+    const report = (error: unknown): void => this.#parts.report(error, this.#job)
+    if (outcome === undefined || this.#isOver) return undefined
+    if ('result' in outcome)
+      return withEvents(verdictOf(outcome.result, this.#parts, this.record, report), this.#steps?.events)
+    const chosen = chosenVerdict(outcome.error)
+    if (chosen?.type !== 'release') report(outcome.error)
+    return chosen ?? { type: 'release', reason: reasonOf(outcome.error) }
   }
 
   giveBack(): void {
-    if (this.#end(this.#decided ?? GIVE_BACK) && this.#decided === null)
+    if (this.#end(this.#decided ?? this.#earlyVerdict() ?? GIVE_BACK) && this.#decided === null)
       this.#abort.abort(
         new QueueError(
           'WORKER_STOPPED',

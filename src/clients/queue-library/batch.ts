@@ -3,7 +3,7 @@ import type { BatchHandler, BatchJob, Job } from './types.ts'
 
 /** Stands for the attempt of one job. */
 type Member = object
-type Outcome = { readonly result: unknown } | { readonly error: unknown }
+export type Outcome = { readonly result: unknown } | { readonly error: unknown }
 
 /** Jobs that share one call of a handler. Each keeps its own attempt, with its lock, reports and verdict. */
 export class Batch<Value> {
@@ -47,6 +47,11 @@ export class Batch<Value> {
     const outcome = this.#outcomes.get(member) ?? ofAll
     if ('error' in outcome) throw outcome.error
     return outcome.result
+  }
+
+  /** Undefined: its handler has not decided this job alone. */
+  outcomeOf(member: Member): Outcome | undefined {
+    return this.#outcomes.get(member)
   }
 
   /** To be called when an attempt has ended, also one that never came to its handler. */

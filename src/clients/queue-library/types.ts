@@ -694,8 +694,8 @@ export type JobWait = {
 
 export type StoredStep = {
   readonly name: string
-  /** `sleep` and `signal`: it is a wait that has ended. */
-  readonly kind: 'step' | 'sleep' | 'signal'
+  /** `failure`: it has thrown, and its handler has gone on to a wait. `sleep` and `signal`: it is a wait that has ended. */
+  readonly kind: 'step' | 'failure' | 'sleep' | 'signal'
   /** Of the step, or the value of the signal. */
   readonly result: unknown
   /** In epoch milliseconds. */
@@ -703,7 +703,7 @@ export type StoredStep = {
 }
 
 export type JobRetryOptions = {
-  /** True: its stored steps are deleted, so it begins anew. */
+  /** True: its stored steps are deleted, so they run again. */
   readonly resetsSteps?: boolean | undefined
 }
 
@@ -805,7 +805,7 @@ export type RetryOptions = Delay & {
   readonly holdsQueue?: boolean | undefined
   /** True: the same for the jobs with its key. */
   readonly holdsKey?: boolean | undefined
-  /** True: the stored steps of the job are deleted, so it begins anew. */
+  /** True: the stored steps of the job are deleted, so they run again. */
   readonly resetsSteps?: boolean | undefined
   readonly cause?: unknown
 }

@@ -9,7 +9,7 @@ import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { Acknowledger } from './acknowledger.ts'
 import { Attempt, type AttemptParts } from './attempt.ts'
-import { Batch } from './batch.ts'
+import { Batch, type Outcome } from './batch.ts'
 import { checked } from './checks.ts'
 import { QueueError } from './errors.ts'
 import { exactTextOf } from './exact-text.ts'
@@ -266,7 +266,12 @@ export class QueueWorker<Value> implements Worker {
         prefetched.delete(attempt)
         this.#running.set(attempt, batch)
       }
-      for (const attempt of attempts) this.#begin(attempt, job => batch.join(attempt, job))
+      for (const attempt of attempts)
+        this.#begin(
+          attempt,
+          job => batch.join(attempt, job),
+          () => batch.outcomeOf(attempt),
+        )
     }
   }
 
@@ -278,11 +283,11 @@ export class QueueWorker<Value> implements Worker {
     return { timer: waitMs === 0 ? undefined : setTimeout(end, waitMs), isOver: waitMs === 0 }
   }
 
-  #begin(attempt: Attempt<Value>, handler: Handler<Value>): void {
+  #begin(attempt: Attempt<Value>, handler: Handler<Value>, earlyOutcome?: () => Outcome | undefined): void {
     // This code runs in the context of the job that ended last. No store of an AsyncLocalStorage may pass from there to the next.
     this.#context
       .runInAsyncScope(() => new AsyncResource('dmq.job'))
-      .runInAsyncScope(() => void attempt.run(() => this.#takesJobs, handler))
+      .runInAsyncScope(() => void attempt.run(() => this.#takesJobs, handler, earlyOutcome))
   }
 
   #ended({ acknowledger, prefetched }: Lane<Value>, attempt: Attempt<Value>, verdict: Verdict): void {

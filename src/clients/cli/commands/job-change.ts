@@ -31,7 +31,7 @@ export function retryCommand(group: Command): void {
   const examples = ['emails --state retrying', "emails --state dead --reason 'timed out' --dry-run"]
   matchOptions(jobCommand(group, 'retry', description, ...examples))
     .option('--dry-run', 'count the jobs that match, and change nothing')
-    .option('--reset-steps', 'for one job: delete its stored steps, so that it begins anew')
+    .option('--reset-steps', 'for one job: delete its stored steps, so that they run again')
     .action(
       onQueue<Flags>((session, groupId, flags, command) => change('retry', session, groupId, flags, command)),
     )

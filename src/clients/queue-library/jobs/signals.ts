@@ -1,4 +1,4 @@
-import { limitFault } from '../../../shared/protocol/rest/durable-limits.ts'
+import { limitFault } from '../../../shared/base/durable-limits.ts'
 import type { ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { checked, checkedKey, checkedName, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'

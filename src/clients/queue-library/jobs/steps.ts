@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
-import { DURABLE_LIMITS, limitFault } from '../../../shared/protocol/rest/durable-limits.ts'
+import { DURABLE_LIMITS, limitFault } from '../../../shared/base/durable-limits.ts'
 import type { JobStep, PublishedEvent } from '../../../shared/protocol/rest/durable-schemas.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import { checked, shown } from '../checks.ts'
@@ -18,14 +18,19 @@ import { bytesOfEvent, eventOf } from './new-event.ts'
 /** A job whose node lacks disk for its step runs again after this time. */
 const FULL_MS = 30_000
 
+/** Of the message of a stored failure. */
+const MESSAGE_LENGTH = 1_000
+
+type Failure = { readonly name: string; readonly message: string; readonly code?: string | number }
+
 export type Wait = Extract<Verdict, { type: 'wait' }>
 
 type Parts = {
   readonly calls: JobCalls
   readonly codec: Codec
   readonly abort: AbortController
-  /** Called when the handler waits, and none of its steps runs any more. */
-  readonly suspend: (wait: Wait) => void
+  /** Called when the handler waits, and none of its steps runs any more. The verdict is that wait, unless a step cannot be stored. */
+  readonly suspend: (verdict: Verdict) => void
 }
 
 /** Has the run whose step is the caller. */
@@ -46,6 +51,10 @@ export class Steps {
   readonly #parts: Parts
   readonly #attempt: { readonly id: string; readonly lock: number }
   readonly #stored = new Map<string, JobStep>()
+  /** By name, the failures that an earlier run has caught before a wait, and that this run has not met yet. */
+  readonly #storedFailures = new Map<string, Failure[]>()
+  /** Those of this run. */
+  readonly #failures: { readonly name: string; readonly error: unknown }[] = []
   readonly #used = new Set<string>()
   readonly #running = new Set<Promise<unknown>>()
   /** Of the stored steps, and those that this run has begun. */
@@ -57,7 +66,9 @@ export class Steps {
     this.#parts = parts
     this.#attempt = { id: status.id, lock: status.lock! }
     for (const step of steps) {
-      this.#stored.getOrInsert(step.name, step)
+      if (step.kind === 'failure')
+        this.#storedFailures.getOrInsert(step.name, []).push(JSON.parse(step.result ?? '{}'))
+      else this.#stored.getOrInsert(step.name, step)
       this.#usage.count += 1
       this.#usage.bytes += Buffer.byteLength(step.result ?? '')
     }
@@ -68,6 +79,8 @@ export class Steps {
     if (typeof run !== 'function')
       throw invalid(`the step ${shown(name)} is ${shown(run)}; expected a function`)
     if (this.#state === 'suspended') return never()
+    const failure = this.#storedFailures.get(name)?.shift()
+    if (failure !== undefined) throw Object.assign(new Error(failure.message), failure)
     const stored = this.#begin(name, 'step')
     if (stored !== undefined) return parsed(stored.result)
     this.#parts.abort.signal.throwIfAborted()
@@ -79,6 +92,7 @@ export class Steps {
       // Its handler may catch that, and try it again.
       this.#used.delete(name)
       this.#usage.count -= 1
+      this.#failures.push({ name, error })
       throw error
     } finally {
       this.#running.delete(running)
@@ -145,7 +159,22 @@ export class Steps {
     for (await nextTurn(); this.#running.size > 0; await nextTurn()) await Promise.allSettled(this.#running)
     if (this.#state !== 'open') return
     this.#state = 'suspended'
-    this.#parts.suspend(wait)
+    this.#parts.suspend(
+      await this.#storeFailures().then(
+        () => wait,
+        error => ({ type: 'release', reason: textOf(error) }),
+      ),
+    )
+  }
+
+  /** Without them the next run could take another path, and never come back to its wait. */
+  async #storeFailures(): Promise<void> {
+    const { calls, abort } = this.#parts
+    for (const { name, error: thrown } of this.#failures) {
+      const step = { ...this.#attempt, name, hasFailed: true, result: JSON.stringify(failureOf(thrown)) }
+      const { error } = await calls.tryChange({ step }, 'waits', abort.signal)
+      if (error !== undefined) throw new QueueError(error.code, error.message)
+    }
   }
 
   /** Returns the step with this name that an earlier run has stored. */
@@ -196,6 +225,15 @@ export class Steps {
   async close(): Promise<void> {
     if (this.#state === 'open') this.#state = 'closed'
     await Promise.allSettled(this.#running)
+  }
+}
+
+function failureOf(error: unknown): Failure {
+  const { name, message, code } = Object(error) as Record<string, unknown>
+  return {
+    name: typeof name === 'string' ? name : 'Error',
+    message: (typeof message === 'string' ? message : textOf(error)).slice(0, MESSAGE_LENGTH),
+    ...((typeof code === 'string' || typeof code === 'number') && { code }),
   }
 }
 

@@ -55,11 +55,7 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
     }
   }
 
-  if (unwrittenEvents && call.query.dropsEvents !== true)
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `the jobs of ${name} have published ${counted(unwrittenEvents, 'event')} that no topic has yet. Nothing was deleted. ${commandLine('explain queue', [name])} says why. To delete the queue without them, give --drop-events`,
-    )
+  if (call.query.dropsEvents !== true) requireNoEvents(queue)
   const write = unkeyedWriteOf(context, call)
   const { schedule } = queue
   for (const topic of deletedTopics) {
@@ -77,6 +73,21 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   return answer
 })
 
+function requireNoEvents({ name, schedule, ofStatuses }: QueueView): void {
+  const count = ofStatuses?.outbox?.count
+  const advice = `Nothing was deleted. ${commandLine('explain queue', [name])} says why. To delete the queue without them, give --drop-events`
+  if (count)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the jobs of ${name} have published ${counted(count, 'event')} that no topic has yet. ${advice}`,
+    )
+  if (schedule?.count === null)
+    throw new DmqError(
+      'LEADER_NOT_AVAILABLE',
+      `the leader of ${name} does not answer, and may have published events that no topic has yet. ${advice}`,
+    )
+}
+
 /** The log of a queue with the name of its topic also has the delayed records of that topic, which are meant for all its readers. */
 function requireNoDelayedRecords({ name, topics, schedule }: QueueView, deleted: readonly string[]): void {
   const count = schedule?.delayedRecords ?? 0
@@ -88,7 +99,7 @@ function requireNoDelayedRecords({ name, topics, schedule }: QueueView, deleted:
   )
 }
 
-/** Undefined: none is known. A queue whose schedule has no leader can still be deleted. */
+/** Undefined: none is known. A queue whose schedule has no leader can be deleted with `dropsEvents`. */
 async function flowsThrough(context: Context, groupId: string): Promise<FlowsTouched | undefined> {
   const body = { action: 'purge', state: 'all', dryRun: true } as const
   const request = requestOf(routes.changeJobsAtStorage, { params: { groupId }, body })

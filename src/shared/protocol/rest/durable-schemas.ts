@@ -2,9 +2,9 @@
 
 import Type, { type Static } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
-import { DURABLE_LIMITS as LIMITS } from './durable-limits.ts'
+import { DURABLE_LIMITS as LIMITS } from '../../base/durable-limits.ts'
 import { Nullable } from './fields.ts'
-import { nonEmpty, object, oneOf, optional, RunId, text, time, whole } from './job-fields.ts'
+import { flag, nonEmpty, object, oneOf, optional, RunId, text, time, whole } from './job-fields.ts'
 import { recordContent } from './record-schemas.ts'
 import { JobHeaders, JobId } from './status-schemas.ts'
 
@@ -13,7 +13,10 @@ export const SignalName = nonEmpty('the name of the signal', LIMITS.nameLength)
 
 export const JobStep = Type.Object({
   name: Type.String({ description: 'as its handler has named it' }),
-  kind: oneOf(['step', 'sleep', 'signal'], 'sleep and signal: it is a wait that has ended'),
+  kind: oneOf(
+    ['step', 'failure', 'sleep', 'signal'],
+    'failure: the step has thrown, and its handler has gone on to a wait. sleep and signal: it is a wait that has ended',
+  ),
   result: Nullable(
     Type.String({
       description: 'of the step, or the value of the signal. Null: none, or the wait has timed out',
@@ -33,6 +36,7 @@ export const NewStep = object('stores the result of a step. Each later attempt g
   id: JobId,
   lock: whole("from the job's status, as its worker has got it"),
   name: StepName,
+  hasFailed: flag('true: the result is an error that the handler has caught'),
   result: optional(Type.String({ description: `usually JSON, of up to ${LIMITS.steps.bytesEach} bytes` })),
 })
 

@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox'
+import { DURABLE_LIMITS } from '../../base/durable-limits.ts'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
-import { DURABLE_LIMITS } from './durable-limits.ts'
 import { JobSteps, PublishedEvent, waitFields } from './durable-schemas.ts'
 import { closed } from './fields.ts'
 import { flag, nonEmpty, positive, text, whole } from './job-fields.ts'

@@ -133,7 +133,9 @@ export const DeleteQueueQuery = Type.Object(
   {
     ...NameQuery.properties,
     keepTopics: flag('true: only the group and its configs are deleted'),
-    dropsEvents: flag('true: also if its jobs have published events that are not written yet'),
+    dropsEvents: flag(
+      'true: also if its jobs have published events that are not written yet, or its leader cannot say so',
+    ),
     validateOnly: flag('true: tells the topics, and deletes nothing'),
   },
   closed,

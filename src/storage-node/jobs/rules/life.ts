@@ -1,7 +1,6 @@
 // The life of a job, as a pure function. Whoever stores statuses changes their states only through {@link advance}.
 
 import { assert } from '../../../shared/base/assert.ts'
-import type { JobStep } from '../../../shared/protocol/rest/durable-schemas.ts'
 import type { End } from './attempt-steps.ts'
 import { end, expire, finishedDirectly, type Lock, lock, takeIn } from './lock-steps.ts'
 import {
@@ -146,8 +145,14 @@ function moved(status: Status, { dueAt, lifo, leavesChildren, resetsSteps }: Mov
   return lifo || status.holdsKey ? first(step) : step
 }
 
+type WaitOutcome = {
+  readonly name: string
+  readonly kind: 'sleep' | 'signal'
+  readonly result: string | null
+}
+
 /** Returns the step that is to be stored since a command has ended the wait of a job. Null: it has not, or the job will wait anew. */
-export function outcomeOfWait({ wait }: Status, command: Command, after: Status): Omit<JobStep, 'at'> | null {
+export function outcomeOfWait({ wait }: Status, command: Command, after: Status): WaitOutcome | null {
   if (wait === undefined || !isRunnable(after)) return null
   const isOver =
     command.type === 'move' ? !command.resetsSteps : command.type === 'promote' || command.type === 'signal'

@@ -12,8 +12,8 @@
  * Statuses are immutable, and are stored as JSON. Times are epoch milliseconds.
  */
 
+import type { Usage } from '../../../shared/base/durable-limits.ts'
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
-import type { Usage } from '../../../shared/protocol/rest/durable-limits.ts'
 import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
 import type { Family, Parent } from './family.ts'
 import type { LogSpan } from './job-log.ts'
@@ -56,6 +56,8 @@ export type JobFacts = {
   /** Its priority, while it waits once without that. */
   readonly skippedPriority?: number | undefined
   readonly addedAt: number
+  /** When its event became this job, if that is a replay or has a timestamp in the future. */
+  readonly takenInAt?: number | undefined
   /** When its first attempt was due, unless that is `addedAt`. */
   readonly firstDueAt?: number | undefined
   /** Since when its present run is due, unless that is `addedAt`. */

@@ -40,6 +40,7 @@ export function addEvent(
     turn,
     // Or a replay of yesterday would raise the alert for jobs that wait.
     availableAt: isReplay ? now : firstAvailableAt(addedAt, now),
+    takenInAt: isReplay || addedAt > now ? now : undefined,
     run: origin,
     origin,
     undecoded: job.undecoded,

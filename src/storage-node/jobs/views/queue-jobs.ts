@@ -181,7 +181,9 @@ function changeFor(status: JobStatus, action: JobAction, withDescendants: boolea
     return { remove: { ...job, evenIfActive: true, ...(children && { withDescendants }) } }
   const steps = action === 'restart' ? (['steps'] as const) : []
   if (from === 'failed') return { move: { ...job, from: [from], resets: ['attempts', ...steps] } }
-  return from === 'delayed' || from === WAITING_CHILDREN
+  const hasStepsToReset =
+    action === 'restart' && status.stepCount !== undefined && (from === 'waiting' || from === 'prioritized')
+  return from === 'delayed' || from === WAITING_CHILDREN || hasStepsToReset
     ? { move: { ...job, from: [from], resets: [...steps] } }
     : null
 }

@@ -1,6 +1,7 @@
 // What the asked node checks of the events that a job publishes, since it knows their worker. The leader later writes them in its own name.
 
 import { commandLine } from '../../../shared/base/command-line.ts'
+import { limitFault, type Usage } from '../../../shared/base/durable-limits.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -10,7 +11,6 @@ import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, contentBytes } from '../../../shared/protocol/kafka/records.ts'
-import { limitFault, type Usage } from '../../../shared/protocol/rest/durable-limits.ts'
 import type { CheckedEvent, PublishedEvent } from '../../../shared/protocol/rest/durable-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'

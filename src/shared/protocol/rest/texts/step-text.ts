@@ -13,5 +13,5 @@ export function waitText({ wait }: JobStatus): string | null {
 export function stepOutcomeText({ kind, result }: JobStep): string {
   if (kind === 'sleep') return 'has slept'
   if (kind === 'signal') return result === null ? 'has timed out' : 'has got its signal'
-  return 'has run'
+  return kind === 'failure' ? 'has failed' : 'has run'
 }

@@ -133,10 +133,16 @@ function update(
   return { id }
 }
 
-function step(transaction: Transaction, status: Status, { name, result }: ChangeOf<'step'>): ChangeResult {
+function step(
+  transaction: Transaction,
+  status: Status,
+  { name, result, hasFailed }: ChangeOf<'step'>,
+): ChangeResult {
   const fault = stepFault(status, result)
   if (fault !== null) return refusal('MESSAGE_TOO_LARGE', fault)
-  transaction.put(withStep(transaction, status, { name, kind: 'step', result: result ?? null }))
+  transaction.put(
+    withStep(transaction, status, { name, kind: hasFailed ? 'failure' : 'step', result: result ?? null }),
+  )
   return { id: status.id }
 }
 

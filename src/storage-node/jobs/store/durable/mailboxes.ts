@@ -1,12 +1,17 @@
 // The rows of the signals that no job has taken yet, and their expiry.
 
-import { type Addressee, type Mailbox, nextLookAt, withoutExpired } from '../../rules/mailbox.ts'
-import type { List, StatusTable } from '../../rules/table/status-table.ts'
+import { type Addressee, existsSince, type Mailbox, nextLookAt, withoutExpired } from '../../rules/mailbox.ts'
+import type { Status } from '../../rules/status.ts'
+import type { List } from '../../rules/table/status-table.ts'
 import { hasNamesakes, jobOfRun } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 
 const AT_ONCE = 2_000
+/** A key with more jobs keeps its signals, so that a look reads little. */
+const JOBS_READ = 50
+const ALWAYS = Number.NEGATIVE_INFINITY
+const NEVER = Number.POSITIVE_INFINITY
 /** A key with a row in one of these has a job that may still wait for a signal. */
 const LIVE: readonly List[] = ['delayed', 'ready', 'prioritized', 'active', 'blocked', 'failed', 'parked']
 
@@ -33,23 +38,41 @@ export function putMailbox(transaction: Transaction, box: Mailbox): void {
 export async function expireSignals(store: Store): Promise<boolean> {
   const { table, schedule } = store
   const rows = table.slice('mailboxes', 0, Math.min(AT_ONCE, table.countUpTo('mailboxes', schedule.now)))
-  const idleKeys = keysWithoutJobs(table, new Set(rows.flatMap(({ keyHash }) => keyHash || [])))
+  const oldest = await oldestJobsOf(
+    store,
+    rows.flatMap(({ keyHash }) => keyHash || []),
+  )
   await store.writeEach(rows, (transaction, row) => {
     const box = table.isCurrent(row) ? transaction.valueAt<Mailbox>(row, 'mailbox') : undefined
     if (box === undefined) return
-    const hasJobs = 'keyHash' in box.to ? !idleKeys.has(box.to.keyHash) : hasLiveJob(transaction, box.to)
-    putMailbox(transaction, withoutExpired(box, hasJobs, transaction.now))
+    const { to } = box
+    const jobsSince =
+      'keyHash' in to ? (oldest.get(to.keyHash) ?? ALWAYS) : hasLiveJob(transaction, to) ? ALWAYS : NEVER
+    putMailbox(transaction, withoutExpired(box, jobsSince, transaction.now))
   })
   return rows.length === AT_ONCE
 }
 
-function keysWithoutJobs(table: StatusTable, keys: Set<number>): Set<number> {
+/** Resolves with since when the oldest job of each key exists. A key for which that is not known is left out. */
+async function oldestJobsOf(store: Store, keys: readonly number[]): Promise<Map<number, number>> {
+  const offsetsOf = new Map(keys.map(keyHash => [keyHash, [] as number[]]))
   for (const list of LIVE)
-    table.each(list, keyHash => {
-      keys.delete(keyHash)
-      return keys.size > 0
+    store.table.each(list, (keyHash, _sortKey, _turn, offset) => {
+      const offsets = offsetsOf.get(keyHash)
+      if (offsets !== undefined && (list === 'parked' || offsets.push(offset) > JOBS_READ))
+        offsetsOf.delete(keyHash)
+      return offsetsOf.size > 0
     })
-  return keys
+  const oldest = new Map<number, number>()
+  for (const [keyHash, offsets] of offsetsOf) {
+    let since = NEVER
+    for (const offset of offsets) {
+      const value = (await store.recordAt(offset))?.value
+      since = Math.min(since, value == null ? ALWAYS : existsSince(JSON.parse(value.toString()) as Status))
+    }
+    oldest.set(keyHash, since)
+  }
+  return oldest
 }
 
 function hasLiveJob(transaction: Transaction, to: Exclude<Addressee, { keyHash: number }>): boolean {

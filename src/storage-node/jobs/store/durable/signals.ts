@@ -1,10 +1,10 @@
 // A signal and the wait for it meet in whichever order they come: each looks for the other in the transaction that stores it.
 
-import { SIGNAL_KEEP_MS } from '../../../../shared/protocol/rest/durable-limits.ts'
+import { SIGNAL_KEEP_MS } from '../../../../shared/base/durable-limits.ts'
 import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
 import { type Addressee, takenBy, withSignal } from '../../rules/mailbox.ts'
 import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
-import { isFinished, type Status } from '../../rules/status.ts'
+import { isFinished, isScheduled, type Status } from '../../rules/status.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { carryOut, keyHashOf, refusal, wrongState } from '../changes/steps.ts'
 import { jobOfRun, NAMESAKES_READ, namesakesOf } from '../find-job.ts'
@@ -31,6 +31,9 @@ export async function signal(
     }
     const job = id === undefined ? jobOfRun(transaction, runId!) : meantAmong(transaction, [id, ...namesakes])
     if (job?.list === 'completed') return wrongState(job, 'WRONG_JOB_STATE', 'and takes no signal')
+    // A send with its id may still replace a job that has never run, and has another run id then.
+    if (id !== undefined && job !== undefined && isScheduled(job))
+      return send(transaction, { id }, job, given, takeRows)
     if (job !== undefined) return send(transaction, { runId: runIdOfJob(job) }, job, given, takeRows)
     if (id !== undefined) return send(transaction, { id }, undefined, given, takeRows)
     return refusal(
@@ -56,7 +59,13 @@ function send(
 ): ChangeResult {
   const isAwaited = job?.wait?.signal === name
   const before = isAwaited ? { to, name, signals: [] } : mailboxOf(transaction, to, name)
-  const box = withSignal(before, { value, until: transaction.now + ('runId' in to ? 0 : keepMs) })
+  const until = transaction.now + ('runId' in to ? 0 : keepMs)
+  const box = withSignal(before, {
+    value,
+    bytes: Buffer.byteLength(value),
+    until,
+    turn: transaction.count('lastTurn'),
+  })
   if (typeof box === 'string') return refusal('MESSAGE_TOO_LARGE', box)
   // A signal for a job that exists may be all that lets a full queue move again.
   const refused = takeRows(Number(job === undefined && before.signals.length === 0))
@@ -68,18 +77,19 @@ function send(
 
 /** For a job that has just begun to wait. Returns it as it is afterwards. */
 export function takeKeptSignal(transaction: Transaction, job: Status): Status {
-  const { wait, keyHash, addedAt } = job
-  if (wait?.signal === undefined) return job
+  const { keyHash } = job
+  const name = job.wait?.signal
+  if (name === undefined) return job
   const all = [
     { id: givenIdOf(job) },
     { runId: runIdOfJob(job) },
     ...(keyHash === undefined ? [] : [{ keyHash }]),
   ]
-  for (const to of all) {
-    const taken = takenBy(mailboxOf(transaction, to, wait.signal), addedAt)
-    if (taken === null) continue
-    putMailbox(transaction, taken.left)
-    return carryOut(transaction, job, { type: 'signal', value: taken.value })
-  }
-  return job
+  const taken = takenBy(
+    all.map(to => mailboxOf(transaction, to, name)),
+    job,
+  )
+  if (taken === null) return job
+  putMailbox(transaction, taken.left)
+  return carryOut(transaction, job, { type: 'signal', value: taken.value })
 }

@@ -1,6 +1,6 @@
 // Each step of a job is a record that names the one before it. So to store one costs its own size, and takes no memory.
 
-import { limitFault } from '../../../../shared/protocol/rest/durable-limits.ts'
+import { limitFault } from '../../../../shared/base/durable-limits.ts'
 import type { JobStep } from '../../../../shared/protocol/rest/durable-schemas.ts'
 import { partRecord } from '../../log/job-keys.ts'
 import { partsIdOf } from '../../rules/names.ts'

@@ -37,7 +37,7 @@ export function Steps({ queue: groupId, status }: Props): VNode {
         <Table
           label="Steps"
           rows={data.steps}
-          keyOf={({ name }) => name}
+          keyOf={step => `${data.steps!.indexOf(step)}`}
           columns={[
             { title: 'Step', cell: ({ name }) => printable(name) },
             { title: 'Outcome', cell: stepOutcomeText },
