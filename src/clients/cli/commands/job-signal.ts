@@ -6,7 +6,7 @@ import { RequestFailed } from '../../../shared/protocol/rest/client/request-fail
 import type { ChangeOf } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { duration } from '../arguments.ts'
+import { amount } from '../arguments.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import { runOption, typedJob, whichOf } from './job-show.ts'
 import { wholeText } from './produce.ts'
@@ -27,7 +27,9 @@ export function signalCommand(group: Command): void {
     .option('--key <key>', 'in the place of a job', wholeText)
     .requiredOption('--name <name>', 'the name of the signal', wholeText)
     .option('--value <json>', 'what the handler gets', wholeText, 'null')
-    .option('--keep <time>', 'how long it waits for a job that does not exist yet (default: 7d)', duration)
+    .option('--keep <time>', 'how long it waits for a job that does not exist yet (default: 7d)', text =>
+      amount(text, 'ms'),
+    )
     .action(
       onQueue<Flags>(async (session, groupId, { name, value, key, keep }, command) => {
         if (!isJson(value)) command.error(`error: --value is not JSON. Put a text in double quotes: '"yes"'`)
