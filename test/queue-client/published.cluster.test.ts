@@ -162,6 +162,20 @@ test('a queue whose leader cannot say whether it has unwritten events is not del
   assert.match(await cluster.dmq('topic', 'describe', 'alone.scheduled'), /alone/)
 })
 
+test('the log of a queue names each topic to which its jobs have published, also if they begin at once', async () => {
+  await using cluster = await InnerCluster.start()
+  await using dmq = connect({ urls: cluster.storage[0]!.url })
+  const queue = await dmq.createQueue<string>('source')
+  const topics = ['one', 'two']
+  for (const topic of topics) await cluster.dmq('topic', 'create', topic)
+  for (const _ of topics) queue.work(job => void job.publish(job.value, { value: 1 }), { prefetch: 0 })
+  await Promise.all(topics.map(async topic => queue.result(await queue.send(topic))))
+  assert.match(
+    await cluster.dmq('topic', 'describe', 'source.scheduled'),
+    /dmq.queue.outputs\W+(one,two|two,one)/,
+  )
+})
+
 test('the commands show steps and waits, send a signal, and reset steps', async () => {
   await using cluster = await InnerCluster.start()
   await using dmq = connect({ urls: cluster.storage[0]!.url })

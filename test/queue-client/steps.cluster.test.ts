@@ -2,9 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { tracingChannel } from 'node:diagnostics_channel'
+import { createRequire } from 'node:module'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { type Job, type Queue, Retry } from '../../src/clients/queue-library/index.ts'
+import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { type Job, type Queue, Retry, WaitFor } from '../../src/clients/queue-library/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
+import { Application } from '../bullmq/application.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
@@ -95,6 +98,20 @@ describe('a step', () => {
     })
     assert.deepEqual(await queue.result(await queue.send(1)), ['RangeError', 'declined', 402, 'charged', 1])
     assert.equal(calls, 2)
+  })
+
+  test('that has thrown before a WaitFor throws again after it', async () => {
+    const queue = await newQueue()
+    let calls = 0
+    queue.work(async job => {
+      if (job.value === 'child') return
+      const way = await job
+        .step('card', () => (++calls === 1 ? assert.fail() : 'card'))
+        .catch(() => 'invoice')
+      if (job.waits === 0) throw new WaitFor([{ value: 'child' }])
+      return way
+    })
+    assert.equal(await queue.result(await queue.send('parent')), 'invoice')
   })
 
   test('of an available job can be reset', async () => {
@@ -367,4 +384,19 @@ test('a worker over HTTP stores a step, waits, and gets both with its job', asyn
       ['ok', 'signal', '7'],
     ],
   )
+})
+
+test('a debounce of BullMQ replaces no job that has begun and waits', async t => {
+  const queue = await newQueue()
+  const app = new Application(
+    createRequire(import.meta.url)('bullmq'),
+    dmqBackend({ urls: scene.cluster.urls }),
+  )
+  t.after(() => app.close())
+  const options = { delay: 1, deduplication: { id: 'd', ttl: HOUR_MS, extend: true, replace: true } }
+  queue.work(approval)
+  const { id } = await app.queue(queue.name).add('n', 1, options)
+  await until('it waits', async () => (await queue.job(id))?.waitsFor !== undefined)
+  await app.queue(queue.name).add('n', 2, options)
+  assert.equal(await queue.sendSignal(id, 'approved'), true)
 })

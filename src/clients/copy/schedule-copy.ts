@@ -1,7 +1,8 @@
 import { commandLine } from '../../shared/base/command-line.ts'
 import { sleep } from '../../shared/io/clock.ts'
+import { isOutputOf } from '../../shared/metadata/queue-outputs.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
-import { QUEUE_TOPIC } from '../../shared/metadata/topic-config.ts'
+import { QUEUE_OUTPUTS, QUEUE_TOPIC } from '../../shared/metadata/topic-config.ts'
 import { nameOf, type Source, type Target } from './ends.ts'
 import type { Mender } from './mender.ts'
 import type { CopyOptions } from './options.ts'
@@ -24,8 +25,8 @@ type Parts = {
   readonly look: () => Promise<void>
 }
 
-/** The schedule may be copied up to `limit` when the partitions of its target are copied up to `ends`. */
-type Step = { readonly limit: number; readonly ends: readonly number[] }
+/** The schedule may be copied up to `limit` when the partitions of its targets, by their names, are copied up to `ends`. */
+type Step = { readonly limit: number; readonly ends: ReadonlyMap<string, readonly number[]> }
 
 type Progress = {
   readonly firstSeenAt: number
@@ -68,16 +69,23 @@ export class ScheduleCopy {
     })
   }
 
-  /** Null: it is not copied. A cursor must not pass the copy of its topic either. One that is a schedule itself does not count, or two could wait for each other. */
-  #targetOf({ facts }: PlannedTopic): PlannedTopic | null {
-    const target = this.#parts.planner.topic(facts.config[QUEUE_TOPIC] || scheduleTargetOf(facts)!)
-    return target === undefined || isSchedule(target) ? null : target
+  /**
+   * Returns its own topic and those to which its jobs publish, if they are copied. A cursor must not pass the copy of its topic either. One that is
+   * a schedule itself does not count, or two could wait for each other.
+   */
+  #targetsOf({ facts }: PlannedTopic): PlannedTopic[] {
+    const { planner } = this.#parts
+    const own = planner.topic(facts.config[QUEUE_TOPIC] || scheduleTargetOf(facts)!)
+    const outputs = facts.config[QUEUE_OUTPUTS]
+      ? planner.topics.filter(one => one !== own && isOutputOf(facts.config, one.source.name))
+      : []
+    return [...(own === undefined ? [] : [own]), ...outputs].filter(one => !isSchedule(one))
   }
 
   /** To be called after each look at the source, before anything is copied. */
   restrict(): void {
     for (const { topic, copy, progress } of this.#schedules) {
-      copy.limit = this.#targetOf(topic) === null ? Number.POSITIVE_INFINITY : progress.limit
+      copy.limit = this.#targetsOf(topic).length === 0 ? Number.POSITIVE_INFINITY : progress.limit
       // It stops before the hole, so that every later run stops there too.
       if (this.#parts.target.isCluster)
         copy.holeFault = lastAt =>
@@ -116,9 +124,12 @@ export class ScheduleCopy {
       await this.#lookAtTargets(fresh.map(({ topic }) => topic))
       let hasStep = false
       for (const [i, { topic, progress }] of fresh.entries()) {
-        const shown = this.#targetOf(topic)?.source.partitions
-        if (shown?.some(({ away }) => away !== undefined)) continue
-        progress.step = { limit: limits[i]!, ends: shown?.map(({ written }) => written) ?? [] }
+        const shown = this.#targetsOf(topic).map(({ source }) => source)
+        if (shown.some(({ partitions }) => partitions.some(({ away }) => away !== undefined))) continue
+        const ends = new Map(
+          shown.map(({ name, partitions }) => [name, partitions.map(({ written }) => written)]),
+        )
+        progress.step = { limit: limits[i]!, ends }
         hasStep = true
       }
       if (hasStep) return true
@@ -130,9 +141,11 @@ export class ScheduleCopy {
       const { step } = progress
       if (step === null) continue
       const { outages, options } = this.#parts
-      const behind = (this.#targetOf(topic)?.partitions ?? []).filter(
-        ({ partition, end, isWhole, isAtUntil }) =>
-          !isWhole || (!isAtUntil && end! < (step.ends[partition] ?? 0)),
+      const behind = this.#targetsOf(topic).flatMap(({ source, partitions }) =>
+        partitions.filter(
+          ({ partition, end, isWhole, isAtUntil }) =>
+            !isWhole || (!isAtUntil && end! < (step.ends.get(source.name)?.[partition] ?? 0)),
+        ),
       )
       const subject = { key: `${copy.topic} waits`, text: `${nameOf(copy)} is not copied` }
       if (behind.length === 0) {
@@ -154,7 +167,7 @@ export class ScheduleCopy {
 
   #lookAtTargets(schedules: readonly PlannedTopic[]): Promise<void> {
     for (const topic of schedules)
-      for (const copy of this.#targetOf(topic)?.partitions ?? []) copy.beginRound()
+      for (const copy of this.#targetsOf(topic).flatMap(({ partitions }) => partitions)) copy.beginRound()
     return this.#parts.look()
   }
 

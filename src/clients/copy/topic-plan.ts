@@ -9,6 +9,7 @@ import {
   checkTopicConfig,
   configList,
   configNumber,
+  QUEUE_OUTPUTS,
   SCHEDULE_TARGET,
 } from '../../shared/metadata/topic-config.ts'
 import type { Config, SourceTopic, TargetTopic, TopicFacts } from './ends.ts'
@@ -46,6 +47,8 @@ export function isCompacted(config: Config): boolean {
 export function configDifferences(wanted: Config, { config, replicationFactor }: TargetTopic): string[] {
   const names = new Set([...Object.keys(wanted), ...Object.keys(config)])
   names.delete(COPY_OF)
+  // A queue writes it again when its jobs publish.
+  names.delete(QUEUE_OUTPUTS)
   // A copy with fewer replicas than this minimum does not get it.
   if (Number(wanted[MIN_INSYNC]) > replicationFactor) names.delete(MIN_INSYNC)
   const textOf = (name: string, value: string | undefined): string => {

@@ -105,6 +105,7 @@ export class Attempt<Value> {
       await this.#steps?.close()
       clearTimeout(this.#timeout)
       await reports.sent
+      if (!this.#isOver) await this.#steps?.storeFailures()
       if (!this.#isOver) waited ??= children.waitFor(thrown.children)
       return waited
     }

@@ -62,6 +62,8 @@ export type Duties = {
   readonly queueCreations: Map<string, Promise<boolean>>
   /** The commits under way that give a queue its `connection.db`, by the name of the queue. */
   readonly databaseClaims: Map<string, Promise<unknown>>
+  /** By queue, the change of its outputs that is not committed yet. */
+  readonly outputChanges: Map<string, Promise<unknown>>
   readonly brokers: BrokerLifecycle
   readonly isrs: InSyncReplicas
   readonly elections: LeaderElections
@@ -163,6 +165,7 @@ export class Controller {
       proposer,
       queueCreations: new Map(),
       databaseClaims: new Map(),
+      outputChanges: new Map(),
       brokers,
       publisher,
       linkWatch: new LinkWatch(sessionTimeoutMs, parts),

@@ -80,6 +80,7 @@ import {
   handleResumeQueue,
 } from './queues/operations.ts'
 import { handleRecordDatabase } from './queues/record-database.ts'
+import { handleRecordOutput } from './queues/record-output.ts'
 import { relay } from './queues/relay.ts'
 import { handleListQueues } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
@@ -156,6 +157,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDeleteGroup,
   handleCreateQueue,
   handleRecordDatabase,
+  handleRecordOutput,
   handleListQueues,
   relay(routes.describeQueue),
   relay(routes.listJobs),

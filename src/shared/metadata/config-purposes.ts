@@ -19,6 +19,8 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'delete.retention.ms': 'How long compaction retains a tombstone (a record with a null value).',
   'errors.deadletterqueue.group.enable': 'true: share groups may write their dead letters to this topic.',
   'dmq.schedule.target': 'A topic: each record waits here until it is due, and is then appended there.',
+  'dmq.queue.outputs':
+    'In the schedule of a queue: the topics to which its jobs have published, or * if those are many. A copy of the schedule waits for them.',
   'dmq.queue.topic':
     'In the schedule of a queue: the topic whose events become its jobs, if that has another name.',
   'dmq.copy.ends':

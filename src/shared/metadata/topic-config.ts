@@ -46,6 +46,8 @@ export const RETENTION_FROM = 'dmq.retention.from'
 export const SCHEDULE_TARGET = 'dmq.schedule.target'
 /** In the log of a queue: the topic to which it subscribes, unless that has the name of the queue. */
 export const QUEUE_TOPIC = 'dmq.queue.topic'
+/** In the log of a queue: the topics to which its jobs have published, with commas; `*`: too many to name. */
+export const QUEUE_OUTPUTS = 'dmq.queue.outputs'
 /** In a topic that `dmq copy` has restored: the id of the first topic that has had its records. */
 export const LINEAGE = 'dmq.copy.lineage'
 /** In such a topic: the end of each partition at its promotion, with commas. Behind those it has other records than its original. */
@@ -119,6 +121,14 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   },
   [SCHEDULE_TARGET]: { ...OTHER_TOPIC, ...ADDED, since: TOPICS_ARE_QUEUES },
   [QUEUE_TOPIC]: { ...OTHER_TOPIC, ...ADDED, since: QUEUES_SUBSCRIBE },
+  [QUEUE_OUTPUTS]: {
+    type: 'pattern',
+    pattern: /^(\*|[\w.,-]*)$/,
+    expected: 'names of topics with commas, or *',
+    default: '',
+    ...ADDED,
+    since: QUEUES_SUBSCRIBE,
+  },
   [COPY_ENDS]: {
     type: 'pattern',
     pattern: /^(\d{1,15}(,\d{1,15})*)?$/,

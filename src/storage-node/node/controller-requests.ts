@@ -74,6 +74,17 @@ export class ControllerRequests {
     return callNode(node, routes.recordDatabase, { body: { name, db } }).catch(() => null)
   }
 
+  /** Resolves with whether it is committed. */
+  async recordOutput(name: string, topic: string): Promise<boolean> {
+    const { url } = this
+    if (url === null) return false
+    const node = { http: this.#parts.http, url, timeoutMs: TIMEOUT_MS }
+    return callNode(node, routes.recordOutput, { body: { name, topic } }).then(
+      () => true,
+      () => false,
+    )
+  }
+
   commitTier(commit: TierCommit): Promise<void> {
     return this.#tell((node, broker) => callNode(node, routes.commitTier, { body: { ...broker, ...commit } }))
   }

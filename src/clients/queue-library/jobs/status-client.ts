@@ -57,7 +57,12 @@ export class StatusClient {
   }
 
   async steps(which: string | OneRun): Promise<StoredStep[]> {
-    const { steps = [] } = await this.calls.read({ steps: nameOf(which), withNamesakes: true })
+    const { steps } = await this.calls.read({ steps: nameOf(which), withNamesakes: true })
+    if (steps === undefined)
+      throw new QueueError(
+        'TOPIC_AUTHORIZATION_FAILED',
+        'this user may not read the steps of jobs. That needs --watch on the queue',
+      )
     return steps.map(step => ({ ...step, result: parsed(step.result) }))
   }
 

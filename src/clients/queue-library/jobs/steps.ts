@@ -160,7 +160,7 @@ export class Steps {
     if (this.#state !== 'open') return
     this.#state = 'suspended'
     this.#parts.suspend(
-      await this.#storeFailures().then(
+      await this.storeFailures().then(
         () => wait,
         error => ({ type: 'release', reason: textOf(error) }),
       ),
@@ -168,9 +168,9 @@ export class Steps {
   }
 
   /** Without them the next run could take another path, and never come back to its wait. */
-  async #storeFailures(): Promise<void> {
+  async storeFailures(): Promise<void> {
     const { calls, abort } = this.#parts
-    for (const { name, error: thrown } of this.#failures) {
+    for (const { name, error: thrown } of this.#failures.splice(0)) {
       const step = { ...this.#attempt, name, hasFailed: true, result: JSON.stringify(failureOf(thrown)) }
       const { error } = await calls.tryChange({ step }, 'waits', abort.signal)
       if (error !== undefined) throw new QueueError(error.code, error.message)

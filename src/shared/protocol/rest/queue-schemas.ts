@@ -124,6 +124,10 @@ export const Replayed = Type.Object({
 
 const Database = described(Id, 'the `connection.db` of the program')
 export const ClaimDatabaseBody = Type.Object({ db: Database }, closed)
+export const RecordOutputBody = Type.Object(
+  { name: QueueParams.properties.groupId, topic: Type.String({ pattern: '^[\\w.-]{1,249}$' }) },
+  closed,
+)
 export const RecordDatabaseBody = Type.Object({ name: QueueParams.properties.groupId, db: Database }, closed)
 export const ClaimedDatabase = Type.Object({
   db: Type.Optional(described(Id, 'that of the queue. Left out: it has none')),

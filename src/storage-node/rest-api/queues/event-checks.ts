@@ -4,7 +4,8 @@ import { commandLine } from '../../../shared/base/command-line.ts'
 import { limitFault, type Usage } from '../../../shared/base/durable-limits.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { isOutputOf } from '../../../shared/metadata/queue-outputs.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../../shared/metadata/schemas-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -40,11 +41,13 @@ type Target = { readonly topic: Topic; readonly bytesMax: number; readonly needs
 export class EventChecks {
   readonly #context: StorageContext
   readonly #caller: Caller
+  readonly #queue: string
   readonly #targets = new Map<string, Target>()
   #caughtUp: Promise<boolean> | undefined
   #subjects: Promise<Subjects> | undefined
 
-  constructor(context: StorageContext, caller: Caller) {
+  constructor(context: StorageContext, caller: Caller, queue: string) {
+    this.#queue = queue
     this.#context = context
     this.#caller = caller
   }
@@ -75,8 +78,11 @@ export class EventChecks {
     }
     const fault = this.#faultOf(name)
     if (fault !== null) throw fault
-    const { image, brokerId } = this.#context.node
+    const { image, brokerId, controller } = this.#context.node
     const topic = image.topic(name)!
+    const log = image.topic(scheduleNameOf(this.#queue))
+    if (!isOutputOf(log?.config ?? {}, name) && !(await controller.recordOutput(this.#queue, name)))
+      throw new DmqError('COORDINATOR_NOT_AVAILABLE', 'no controller answers')
     const config = image.configOf(topic, brokerId)
     const bytesMax = configNumber(config, 'max.message.bytes') - BATCH_HEADER_BYTES - RECORD_OVERHEAD
     const target = { topic, bytesMax, needsKey: config['cleanup.policy']?.includes('compact') === true }

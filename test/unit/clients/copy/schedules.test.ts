@@ -85,6 +85,21 @@ test('a schedule waits for a target that is not copied', async () => {
   assert.equal(seen.t, 0)
 })
 
+test('a schedule waits for a topic to which its jobs publish, and for no other', async () => {
+  for (const [outputs, tombstones] of [
+    ['mails,jobs', 0],
+    ['*', 0],
+    ['jobs-2', 1],
+  ] as const) {
+    const source = new Firing().fire()
+    source.schedule.config = { ...scheduleTopicConfig('other'), 'dmq.queue.outputs': outputs }
+    source.jobs.stable = 0
+    const { target, seen } = await watchedTarget()
+    await copied(source, target, { timeoutMs: 1_000 })
+    assert.equal(seen.t, tombstones, outputs)
+  }
+})
+
 test('a schedule waits for a transaction that is open in its target, up to the timeout', async () => {
   const source = new Firing().fire()
   source.jobs.stable = 0

@@ -37,6 +37,7 @@ import {
   OpenedQueue,
   OpenQueueBody,
   RecordDatabaseBody,
+  RecordOutputBody,
   ReplayBody,
   Replayed,
   ShareGroupFacts,
@@ -95,6 +96,20 @@ export const recordDatabase = metadataRoute({
     querystring: WriteQuery,
     body: RecordDatabaseBody,
     response: { 200: ClaimedDatabase },
+  },
+})
+
+export const recordOutput = metadataRoute({
+  name: 'recordOutput',
+  method: 'POST',
+  path: '/queue-outputs',
+  needs: STORAGE_NODES,
+  isIdempotent: true,
+  schema: {
+    summary: 'A storage node notes a topic before the jobs of a queue first publish to it.',
+    querystring: WriteQuery,
+    body: RecordOutputBody,
+    response: { 200: Type.Object({}) },
   },
 })
 
