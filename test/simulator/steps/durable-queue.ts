@@ -164,6 +164,8 @@ export class DurableQueue extends QueueLayer {
     const indexes = new Set<number>()
     const lastOfKey = new Map<string, number>()
     for (const { record } of this.truth.placesOf(OUTPUT).flatMap(place => this.truth.committed(place))) {
+      // The marker with which a leader fences a batch in doubt.
+      if (record.ends !== undefined) continue
       const index = indexOf(record.value)
       const { key, completions } = this.#jobs[index]!
       if (!completions.has(record.value))
