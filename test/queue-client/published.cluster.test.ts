@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { Job } from '../../src/clients/queue-library/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
+import { Store } from '../../src/storage-node/jobs/store/store.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -115,7 +116,7 @@ test('each event arrives once and in the order of its key while leaders are kill
     await leader.kill()
     await leader.start()
   }
-  await scene.cluster.drained(queue.name, PATIENTLY)
+  await scene.cluster.idle(queue.name, PATIENTLY)
   const written = (await valuesIn('once')).map(Number)
   assert.deepEqual(
     Object.groupBy(written, one => one % 10),
@@ -148,6 +149,34 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   await assert.rejects(cluster.dmq('queue', 'delete', 'source', '--yes'), /2 events.*--drop-events/s)
   await cluster.dmq('topic', 'create', 'away')
   assert.deepEqual((await read('away', 2)).match(/\b[12]$/gm), ['1', '2'])
+})
+
+test('a leader that cannot commit fences no batch, which would hide the one before from its successor', async t => {
+  await using cluster = await InnerCluster.start()
+  await using dmq = connect({ urls: cluster.storage[0]!.url })
+  const queue = await dmq.createQueue('source')
+  await cluster.dmq('topic', 'create', 'out', '--partitions', '1')
+  const { broker } = cluster.nodes.running[0]!
+  const heldOf = (topic: string) => broker.held(broker.clusterView.image.topic(topic)!.id, 0)!
+  const commits = t.mock.method(Store.prototype, 'committed')
+  const tries = () =>
+    commits.mock.calls.filter(({ stack }) => stack.stack!.includes('published-events')).length
+  let restore = () => {}
+  queue.work(job => {
+    const { mock } = t.mock.method(
+      heldOf('source.scheduled'),
+      'whenCommitted',
+      (_: number, tell: (is: boolean) => void) => tell(false),
+    )
+    restore = () => mock.restore()
+    job.publish('out', { value: 1 })
+  }, QUIETLY)
+  const id = await queue.send(1)
+  await until('it has tried twice', async () => tries() >= 2)
+  assert.equal(heldOf('out').end, 0)
+  restore()
+  await queue.result(id)
+  assert.match(await cluster.dmq('consume', 'out', '--from', 'earliest', '--limit', '1', '--follow'), /\b1$/m)
 })
 
 test('a queue whose leader cannot say whether it has unwritten events is not deleted unasked', async () => {

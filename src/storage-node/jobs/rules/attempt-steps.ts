@@ -94,9 +94,7 @@ export function endAttempt(before: Status, asked: End, moment: Moment): Step | R
 
   const usualMs =
     outcome === 'released' ? backoffMs(before.backoff ?? rules.backoff, attempts, before.turn) : 0
-  // A job that its handler puts off again and again must let the others run.
-  const leastMs = outcome === 'postponed' && (reason || given.wait) ? 1 : 0
-  const at = Math.max(now + leastMs, given.deliverAt ?? now + (given.delayMs ?? usualMs))
+  const at = given.deliverAt ?? now + (given.delayMs ?? usualMs)
   return {
     job: { ...job, attempts },
     dueAt: at > now ? at : undefined,
