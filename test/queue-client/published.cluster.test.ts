@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { Job } from '../../src/clients/queue-library/index.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
-import { Store } from '../../src/storage-node/jobs/store/store.ts'
+import { TargetWriter } from '../../src/storage-node/delayed-records/target-writer.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -151,32 +151,30 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   assert.deepEqual((await read('away', 2)).match(/\b[12]$/gm), ['1', '2'])
 })
 
-test('a leader that cannot commit fences no batch, which would hide the one before from its successor', async t => {
+test('a batch is found in its topic although a deposed leader has fenced a later one', async () => {
   await using cluster = await InnerCluster.start()
-  await using dmq = connect({ urls: cluster.storage[0]!.url })
-  const queue = await dmq.createQueue('source')
   await cluster.dmq('topic', 'create', 'out', '--partitions', '1')
-  const { broker } = cluster.nodes.running[0]!
-  const heldOf = (topic: string) => broker.held(broker.clusterView.image.topic(topic)!.id, 0)!
-  const commits = t.mock.method(Store.prototype, 'committed')
-  const tries = () =>
-    commits.mock.calls.filter(({ stack }) => stack.stack!.includes('published-events')).length
-  let restore = () => {}
-  queue.work(job => {
-    const { mock } = t.mock.method(
-      heldOf('source.scheduled'),
-      'whenCommitted',
-      (_: number, tell: (is: boolean) => void) => tell(false),
-    )
-    restore = () => mock.restore()
-    job.publish('out', { value: 1 })
-  }, QUIETLY)
-  const id = await queue.send(1)
-  await until('it has tried twice', async () => tries() >= 2)
-  assert.equal(heldOf('out').end, 0)
-  restore()
-  await queue.result(id)
-  assert.match(await cluster.dmq('consume', 'out', '--from', 'earliest', '--limit', '1', '--follow'), /\b1$/m)
+  const { broker, coordinators } = cluster.nodes.running[0]!
+  const target = broker.clusterView.image.topic('out')!
+  const writer = new TargetWriter(broker, {
+    send: async (_topic, partition, batch) => broker.held(target.id, partition)!.appendAsLeader(batch) as any,
+    newProducerId: () => coordinators.producerIds.next(),
+  })
+  async function named() {
+    const name = await until('it has a leader', async () => {
+      const one = await writer.nameBatch(target, 0)
+      return 'state' in one && one
+    })
+    return name.state
+  }
+  const [first, second] = [await named(), await named()]
+  const delivered = { kind: 'delivered', baseOffset: 0 }
+  assert.deepEqual(
+    await writer.send(target, 0, [{ key: null, value: Buffer.from('event') }], first),
+    delivered,
+  )
+  assert.equal((await writer.settle(target, 0, second)).kind, 'failed')
+  assert.deepEqual(await writer.settle(target, 0, first), delivered)
 })
 
 test('a queue whose leader cannot say whether it has unwritten events is not deleted unasked', async () => {

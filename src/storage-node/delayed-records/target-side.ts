@@ -34,8 +34,10 @@ export function serveTargets(broker: Broker): void {
 async function settle(broker: Broker, held: LocalPartition, asked: Asked): Promise<Settled> {
   const { producerId, producerEpoch } = asked
   const { leaderEpoch } = held
-  // A partition forgets a producer after a day, and sooner if it has too many. Its log still tells.
-  const isForgotten = held.producerStatus(producerId).epoch < 0
+  // A partition forgets a producer after a day, and sooner if it has too many. It forgets a batch when a deposed leader has fenced a
+  // later one. Its log still tells.
+  const { epoch } = held.producerStatus(producerId)
+  const isForgotten = epoch < 0 || epoch > producerEpoch + 1
   const found = isForgotten ? await search(broker, held, asked) : null
   if (!held.isLeader || held.leaderEpoch !== leaderEpoch) return NOT_NOW
   if (found !== null && found.result !== 'appended') return found

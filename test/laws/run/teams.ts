@@ -113,7 +113,8 @@ export const TEAMS: Steps = {
       () => queue.cancel(id),
       () => queue.remove(id),
       () => queue.reschedule(id, { delayMs: 0 }),
-      () => queue.send(null, { id, delayMs: HOUR_MS }),
+      // Its queue has its own job for each event of main, and no send takes the id of that.
+      () => queue.send(null, { id: /^\d+-\d+/.test(id) ? `of-${id}` : id, delayMs: HOUR_MS }),
       () => queue.purge(),
     ])()
   }),

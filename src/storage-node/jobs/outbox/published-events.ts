@@ -116,8 +116,7 @@ class TopicOutbox {
     if (typeof target === 'string') return target
     const inDoubt = await store.read(reader => reader.row<StoredBatches>('outboxBatches', this.#topicHash))
     if (inDoubt === undefined) return this.#writeNext(target)
-    // A partition remembers only the last batch or fence of a producer. If this row were lost, the next leader would ask about the batch before.
-    const { batches } = await store.committed(() => inDoubt)
+    const { batches } = inDoubt
     const outcomes = await Promise.all(
       batches.map(({ partition, state }) => this.#writer.settle(target, partition, state)),
     )
