@@ -93,7 +93,7 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     await visit.sees(/ocr.*"<b>text<\/b>"/s)
     await visit.press('Send signal')
     await visit.fill({ Value: '{"by": "ops"}' })
-    await visit.sees(/dmq job signal approvals doc --name approved/, 'dialog')
+    await visit.sees(/dmq job signal approvals --run doc@\S+ --name approved/, 'dialog')
     await visit.press('Send')
     assert.deepEqual(await queue.result('doc'), { by: 'ops' })
     await visit.rows('Steps', rows => rows.length === 2)
