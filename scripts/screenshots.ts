@@ -36,6 +36,7 @@ const DETAILS = {
   repeating: 'queues/webhooks/repeating',
   subscription: 'queues/invoices/subscription',
   held: 'queues/invoices/keys?order=dead',
+  steps: 'queues/refunds?job=r-17',
   readers: 'topics/orders/queues',
   broker: 'brokers/103',
   diff: 'timeline?by=topics&from=12&to=99999',
@@ -48,11 +49,17 @@ await using browser = await launch()
 const controller = await cluster.controller()
 await using visit = await Visit.open(browser, cluster.metadata.find(node => node !== controller)!.url)
 
-async function shoot(state: string, places: Readonly<Record<string, string>>): Promise<void> {
+/** `button` opens a dialog on each page. */
+async function shoot(
+  state: string,
+  places: Readonly<Record<string, string>>,
+  button?: RegExp,
+): Promise<void> {
   const { page } = visit
   for (const [name, place] of Object.entries(places)) {
     if (everyPageIn === undefined && !IN_THE_MANUAL.includes(`${state}-${name}`)) continue
     await visit.go(place.replace('99999', (await cluster.read('/cluster/summary')).body.version))
+    if (button !== undefined) await page.getByRole('button', { name: button }).click()
     await sleep(1_200)
     await page.setViewportSize({
       width: 1_280,
@@ -115,6 +122,14 @@ invoices.work(({ value }) => value.id.endsWith('13') && Promise.reject(new Error
   onError: () => {},
 })
 
+const refunds = await dmq.createQueue('refunds')
+refunds.work(async job => {
+  await job.step('look-up', () => ({ order: 'o-10017', total: 84.5 }))
+  await job.sleep('cool-off', '1s')
+  await job.waitForSignal('approved', { timeout: '1d' })
+})
+await refunds.send({ order: 'o-10017' }, { id: 'r-17', key: 'c-7' })
+
 let number = 10_000
 for (const end = Date.now() + TRAFFIC_MS; Date.now() < end; await sleep(250)) {
   const order = () => {
@@ -140,6 +155,7 @@ for (const end = Date.now() + TRAFFIC_MS; Date.now() < end; await sleep(250)) {
   )
 }
 await shoot('healthy', { ...LISTS, ...DETAILS })
+await shoot('signal', { steps: DETAILS.steps }, /Send signal/)
 
 await Promise.all([producer, ...consumers].map(client => client.disconnect()))
 await dmq.close({ graceMs: 0 })

@@ -75,6 +75,24 @@ test('an event that cannot be written fails its attempt, and says why', async ()
   assert.deepEqual(await valuesIn('fine'), [])
 })
 
+test('a completion that is repeated after its topic was deleted is not called refused', async () => {
+  await using cluster = await InnerCluster.start()
+  const { url } = cluster.storage[0]!
+  await using dmq = connect({ urls: url })
+  const queue = await dmq.createQueue('source')
+  await cluster.dmq('topic', 'create', 'out')
+  const post = async (route: string, body: object) =>
+    (await ask('POST', `${url}/api/v1/storage/queues/source/${route}`, body)).body
+  const id = await queue.send(1)
+  const [{ receipt }] = (await post('receive', {})).records
+  const complete = [{ receipt, events: [{ topic: 'out', value: '1' }] }]
+  assert.deepEqual(await post('acknowledge', { complete }), { lost: [] })
+  await cluster.dmq('topic', 'delete', 'out', '--yes')
+  await until('its node knows', async () => !cluster.nodes.running[0]!.broker.clusterView.image.topic('out'))
+  assert.equal((await post('acknowledge', { complete })).refused, undefined)
+  assert.equal((await queue.job(id))!.state, 'completed')
+})
+
 test('a value is encoded with its schema, so another queue gets it as JSON', async () => {
   const dmq = scene.connect()
   const [first, second] = [
@@ -147,6 +165,7 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
     ),
   )
   await assert.rejects(cluster.dmq('queue', 'delete', 'source', '--yes'), /2 events.*--drop-events/s)
+  await assert.rejects(cluster.dmq('topic', 'delete', 'source.scheduled'), /unwritten events/)
   await cluster.dmq('topic', 'create', 'away')
   assert.deepEqual((await read('away', 2)).match(/\b[12]$/gm), ['1', '2'])
 })

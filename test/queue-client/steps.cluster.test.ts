@@ -386,7 +386,7 @@ test('a worker over HTTP stores a step, waits, and gets both with its job', asyn
   )
 })
 
-test('a debounce of BullMQ replaces no job that has begun and waits', async t => {
+test('BullMQ neither replaces nor promotes a job that waits for a signal', async t => {
   const queue = await newQueue()
   const app = new Application(
     createRequire(import.meta.url)('bullmq'),
@@ -398,5 +398,6 @@ test('a debounce of BullMQ replaces no job that has begun and waits', async t =>
   const { id } = await app.queue(queue.name).add('n', 1, options)
   await until('it waits', async () => (await queue.job(id))?.waitsFor !== undefined)
   await app.queue(queue.name).add('n', 2, options)
+  await assert.rejects((await app.queue(queue.name).getJob(id)).promote(), /waits for a signal/)
   assert.equal(await queue.sendSignal(id, 'approved'), true)
 })

@@ -9,7 +9,7 @@ import { hasRunningDescendant } from './flows/dependencies.ts'
 import { delayMsOf, jobJsonOf, priorityOf } from './job-json.ts'
 import type { Link } from './link.ts'
 import { stateNamed } from './lookups.ts'
-import { missingJob, notInState, ofScheduler } from './refusals.ts'
+import { bullmqError, missingJob, notInState, ofScheduler } from './refusals.ts'
 
 /** What a retry by hand clears. A completed job keeps the reason of an earlier attempt. */
 const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { processedOn: '' } }
@@ -17,11 +17,12 @@ const RETRIED = { failed: { processedOn: '', failedReason: '' }, completed: { pr
 export function jobChanges(link: Link, linkTo: LinkTo) {
   async function move(command: string, given: ChangeOf<'move'>): Promise<void> {
     const { id, from } = given
-    const { error } = await link.tryChange('manage', { move: given })
-    if (error !== undefined)
-      throw error.code === 'UNKNOWN_JOB' && command !== 'promote'
-        ? missingJob(id, command)
-        : notInState(id, from![0]!, command)
+    const { error, state } = await link.tryChange('manage', { move: given })
+    if (error === undefined) return
+    if (error.code === 'UNKNOWN_JOB' && command !== 'promote') throw missingJob(id, command)
+    // Redis has no such refusal: a job that waits for a signal is delayed, and cannot be moved.
+    if (state !== undefined && from?.includes(state)) throw bullmqError('JobNotInState', error.message)
+    throw notInState(id, from![0]!, command)
   }
 
   /** On Redis, a parent that is moved with others runs without its failed children. */

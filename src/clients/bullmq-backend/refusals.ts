@@ -45,7 +45,7 @@ const CODES = {
 
 type BullmqError = Error & { readonly code: number }
 
-function bullmqError(name: keyof typeof CODES, message: string): BullmqError {
+export function bullmqError(name: keyof typeof CODES, message: string): BullmqError {
   return Object.assign(new Error(message), { code: CODES[name] })
 }
 

@@ -2,6 +2,7 @@ import { inParallel } from '../../shared/base/in-parallel.ts'
 import { timeText } from '../../shared/base/time-text.ts'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { sleep } from '../../shared/io/clock.ts'
+import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import {
   type Config,
@@ -203,12 +204,13 @@ export class Planner {
     const isComplete = source.partitions.every(({ away }) => away === undefined)
     if (!isComplete && this.#target.isCluster && known === undefined && before === undefined) return
 
-    const isDue = known === undefined || clock.monotonic() - known.factsAt >= FACTS_MS
+    const hasNewJobs = known !== undefined && mayHaveNewOutputs(known, source)
+    const isDue = known === undefined || hasNewJobs || clock.monotonic() - known.factsAt >= FACTS_MS
     const subject = { key: `${name} facts`, text: `the configs of ${name} are not read` }
     const read = isDue ? await this.#outages.attempt(subject, () => this.#source.facts(source)) : undefined
     if (typeof read === 'string') return this.#refuse(name, read)
     const facts = read ?? known?.facts
-    if (facts === undefined) return
+    if (facts === undefined || (hasNewJobs && read === undefined)) return
     const config = read === undefined ? known!.topic.config : this.#configOf(name, facts, before)
     const refusal = known === undefined ? this.#admit(name, config, facts, before) : null
     if (refusal !== null) return this.#refuse(name, refusal)
@@ -270,6 +272,11 @@ export class Planner {
       `the target's retention would not keep all records: ${loss}. Keep them with --config retention.ms=-1 (and retention.bytes), or give --accept-retention`
     )
   }
+}
+
+/** The configs of a queue's log name the topics to which its jobs publish. So they must be read after the records that are copied were seen. */
+function mayHaveNewOutputs(known: PlannedTopic, { partitions: [now] }: SourceTopic): boolean {
+  return scheduleTargetOf(known.facts) !== null && now?.end !== known.source.partitions[0]?.end
 }
 
 /** Returns why a topic cannot be copied as it was at this time, or null. */

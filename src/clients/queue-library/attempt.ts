@@ -156,10 +156,14 @@ export class Attempt<Value> {
     if (this.#steps !== undefined) await this.#steps.close()
     // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
     const obeys = this.#isLost && isCausedBy(error, this.#abort.signal)
+    await this.#decide(obeys ? (chosenVerdict(error) ?? GIVE_BACK) : this.#verdictOnError(error), reports)
+  }
+
+  /** Reports the error, unless it only asks for a retry. */
+  #verdictOnError(error: unknown): Verdict {
     const chosen = chosenVerdict(error)
-    const verdict = chosen ?? (obeys ? GIVE_BACK : { type: 'release', reason: reasonOf(error) })
-    if (!this.#isOver && !obeys && chosen?.type !== 'release') this.#parts.report(error, this.#job)
-    await this.#decide(verdict, reports)
+    if (!this.#isOver && chosen?.type !== 'release') this.#parts.report(error, this.#job)
+    return chosen ?? { type: 'release', reason: reasonOf(error) }
   }
 
   /** Progress that the handler has not awaited must arrive before the end of its attempt. That time is not the handler's. */
@@ -210,9 +214,7 @@ export class Attempt<Value> {
     if (outcome === undefined || this.#isOver) return undefined
     if ('result' in outcome)
       return withEvents(verdictOf(outcome.result, this.#parts, this.record, report), this.#steps?.events)
-    const chosen = chosenVerdict(outcome.error)
-    if (chosen?.type !== 'release') report(outcome.error)
-    return chosen ?? { type: 'release', reason: reasonOf(outcome.error) }
+    return this.#verdictOnError(outcome.error)
   }
 
   giveBack(): void {

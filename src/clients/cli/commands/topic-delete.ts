@@ -12,7 +12,10 @@ type Flags = { readonly force?: boolean; readonly yes?: boolean }
 export function deleteTopic(group: Command): void {
   clusterOptions(group.command('delete <name>'))
     .description('delete a topic')
-    .option('--yes', 'also delete a part of a queue: its jobs or dead letters are LOST')
+    .option(
+      '--yes',
+      'also delete a part of a queue: its jobs, their unwritten events, or its dead letters are LOST',
+    )
     .option('--force', 'also delete an internal topic: its offsets, transactions or schemas are LOST')
     .addHelpText('after', '\nExample:\n  dmq topic delete orders')
     .action((name: string, { force, yes }: Flags, command: Command) =>
@@ -31,7 +34,8 @@ async function queuePartOf({ client }: Session, name: string): Promise<string | 
   const { config = {} } =
     (await client.call(routes.describeTopic, { params: { name } }).catch(nullIfRefused)) ?? {}
   const target = queueTopicOf({ name, config })
-  if (target !== null) return `the jobs, results and repeating jobs of the queue on ${target}`
+  if (target !== null)
+    return `the jobs, results, repeating jobs and unwritten events of the queue on ${target}`
   if (config[TAKES_DEAD_LETTERS] === 'true') return 'the dead letters of a queue'
   if (config[RETENTION_WAITS_FOR]) return `jobs of the queue ${config[RETENTION_WAITS_FOR]}`
   const { queues = [] } = (await client.call(routes.listQueues).catch(nullIfRefused)) ?? {}

@@ -76,6 +76,7 @@ export function verdictOn(status: Status, phase: Phase, wanted: Wanted, boundary
   const { action, phases } = wanted
   if (!phases.includes(phase) || !wasCounted(status, wanted, boundary)) return 'left'
   if (action === 'retry' && isCancelled(status)) return 'spared'
+  if (action === 'retry' && status.wait?.signal !== undefined) return 'left'
   // A job that has failed again since its retry would be retried for ever.
   if (action === 'retry') return Math.abs(status.turn) <= boundary.sequence ? 'taken' : 'left'
   return !isFinished(status) && status.fields?.[NEXT_RUN] ? 'spared' : 'taken'

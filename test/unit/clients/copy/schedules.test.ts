@@ -100,6 +100,20 @@ test('a schedule waits for a topic to which its jobs publish, and for no other',
   }
 })
 
+test('a copy that is under way learns of a new topic to which jobs publish before it takes those jobs', async () => {
+  const source = new Firing().fire()
+  source.schedule.config = scheduleTopicConfig('other')
+  const { target, seen } = await watchedTarget()
+  const copy = newCopy(source, target, { timeoutMs: 1_000 })
+  await copy.plan()
+  await copy.run()
+  source.schedule.config = { ...source.schedule.config, 'dmq.queue.outputs': 'jobs' }
+  source.fire().jobs.stable = 1
+  await copy.plan()
+  await copy.run()
+  assert.deepEqual([seen.t, seen.jobs], [1, 1])
+})
+
 test('a schedule waits for a transaction that is open in its target, up to the timeout', async () => {
   const source = new Firing().fire()
   source.jobs.stable = 0

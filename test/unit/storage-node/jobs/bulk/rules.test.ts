@@ -89,3 +89,11 @@ for (const [what, facts, phase, phases, filter, verdict] of CASES)
     const status: any = { list: 'ready', serial: 5, turn: 5, attempts: 1, ...facts }
     assert.equal(verdictOn(status, phase, { action: 'remove', phases: [...phases], filter }, SHOWN), verdict)
   })
+
+test('a retry of scheduled jobs takes one that sleeps, and leaves one that waits for a signal', () => {
+  const verdicts = [{ name: 'nap' }, { name: 'ok', signal: 'ok' }].map(wait => {
+    const status: any = { list: 'delayed', serial: 5, turn: 5, attempts: 0, wait }
+    return verdictOn(status, 'scheduled', { action: 'retry', phases: ['scheduled'] }, SHOWN)
+  })
+  assert.deepEqual(verdicts, ['taken', 'left'])
+})
