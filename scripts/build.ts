@@ -1,59 +1,35 @@
-// npm run build: compiles src/ to dist/, which the server's package runs, and to the packages of the libraries.
+// npm run build: compiles src/ to dist/, which the server's package runs, and each library to the dist/ of its package.
 
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import {
-  BULLMQ_FOLDER,
-  bundleBullMq,
-  bundleProgram,
-  bundleQueue,
-  bundleTesting,
-  QUEUE_FOLDERS,
-  writeConsole,
-} from './bundle.ts'
-import { bundledPackages, licencesOf } from './bundled-packages.ts'
+import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
+import { BULLMQ_FOLDER, bundleBullMq, bundleQueue, QUEUE_FOLDERS } from './bundle-libraries.ts'
+import { billOfMaterials, bundledPackages, licencesOf } from './bundled-packages.ts'
+import { writeDeclarations } from './declarations.ts'
 import { run } from './run.ts'
 
 const root = join(import.meta.dirname, '..')
-const types = join(root, 'dist', 'types')
+const dist = join(root, 'dist')
+const types = join(dist, 'types')
 
-rmSync(join(root, 'dist'), { recursive: true, force: true })
+for (const folder of [dist, ...QUEUE_FOLDERS, BULLMQ_FOLDER]) rmSync(folder, { recursive: true, force: true })
 const status = run('tsc', ['-p', 'tsconfig.build.json'])
 if (status !== 0) process.exit(status)
-const inputs = await bundleProgram()
-writeFileSync(join(root, 'dist', 'THIRD-PARTY-LICENSES.txt'), licencesOf(bundledPackages(inputs)))
+const bundled = bundledPackages(await bundleProgram({ sourcemap: true }))
+writeFileSync(join(dist, 'THIRD-PARTY-LICENSES.txt'), licencesOf(bundled))
+writeFileSync(join(dist, 'bom.cdx.json'), `${JSON.stringify(billOfMaterials(bundled), null, 2)}\n`)
 for (const name of ['dmq-queue', 'dmq-bullmq'])
   copyFileSync(join(root, 'LICENSE'), join(root, 'packages', name, 'LICENSE'))
 copyFileSync(join(root, 'docs/reference/dmq-queue.md'), join(root, 'packages/dmq-queue/REFERENCE.md'))
-await bundleTesting()
+await bundleTesting({ sourcemap: true })
 await bundleQueue()
 await bundleBullMq()
 await writeConsole()
 
-const DECLARED = [
-  { room: 'testing', folder: join(root, 'dist', 'testing'), names: ['index', 'global', 'types'] },
-  ...QUEUE_FOLDERS.map(folder => ({
-    room: 'clients/queue-library',
-    folder,
-    names: ['index', 'types', 'errors', 'verdicts'],
-  })),
-  {
-    room: 'clients/bullmq-backend',
-    folder: BULLMQ_FOLDER,
-    names: ['index', 'types', 'names', 'move-from-redis', 'move/any-queue', '../queue-library/types'],
-  },
-]
-// Both entry points of a library, `import` and `require`, have types of their own.
-for (const { room, folder, names } of DECLARED)
-  for (const name of names) {
-    // Types of another room or folder lie beside the own ones.
-    const flat = (path: string): string =>
-      path.replaceAll('../queue-library/', './queue-').replaceAll('move/', 'move-')
-    const text = flat(readFileSync(join(types, room, `${name}.d.ts`), 'utf8'))
-    const target = join(folder, flat(name))
-    writeFileSync(`${target}.d.ts`, text)
-    writeFileSync(`${target}.d.cts`, text.replaceAll(/('\.\/[\w-]+)\.ts'/g, "$1.cts'"))
-  }
+writeDeclarations(join(types, 'src/testing'), ['index', 'global'], join(dist, 'testing'))
+for (const folder of QUEUE_FOLDERS)
+  writeDeclarations(join(types, 'packages/dmq-queue/src'), ['index'], folder)
+writeDeclarations(join(types, 'packages/dmq-bullmq/src'), ['index'], BULLMQ_FOLDER)
 // It exports nothing, but it may be an application's only import, and must then give BullMQ's jobs the option `group`.
 writeFileSync(join(BULLMQ_FOLDER, 'register.d.ts'), "import './types.js'\n")
 writeFileSync(join(BULLMQ_FOLDER, 'register.d.cts'), "import './types.cjs'\n")

@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import { type BuildOptions, build, type OutputFile, type Plugin } from 'esbuild'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { bundleConsole } from '../src/server/console/bundle.ts'
 import { BUILT_CONSOLE } from '../src/server/console/files.ts'
 import { leanRoutes } from '../src/server/console/lean-routes.ts'
@@ -11,12 +11,14 @@ const source = (path: string): string => join(root, 'src', `${path}.ts`)
 /** Native binaries, which cannot lie in a bundle. */
 export const NATIVE = ['@node-rs/crc32', 'koffi', 'lz4-napi', 'snappy']
 
-const COMMON = {
+export const COMMON = {
   bundle: true,
   platform: 'node',
   logLevel: 'warning',
   absWorkingDir: root,
   metafile: true,
+  // A map gives a stack trace the lines of the release's sources. With their text it would be four times as large.
+  sourcesContent: false,
   // Only a node that runs from the sources loads esbuild.
   external: [...NATIVE, 'esbuild'],
 } satisfies BuildOptions
@@ -48,9 +50,11 @@ const REQUIRED_BUILTINS: Plugin = {
  * Bundles the program `dmq` into `dist/node`: a command then loads a few files instead of a thousand, and starts in less than half the time. The files lie as
  * deep as those of `src/`, because some of them find the rest of the package by a relative path. Resolves with the files that it is made of.
  */
-export async function bundleProgram(write = true): Promise<string[]> {
+export async function bundleProgram(
+  options: Pick<BuildOptions, 'write' | 'sourcemap'> = {},
+): Promise<string[]> {
   const { metafile } = await build({
-    write,
+    ...options,
     ...COMMON,
     format: 'esm',
     splitting: true,
@@ -75,7 +79,7 @@ export async function bundleProgram(write = true): Promise<string[]> {
 }
 
 /** Settings for CommonJS, where `import.meta` has other names. */
-const COMMONJS = {
+export const COMMONJS = {
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
   define: {
@@ -87,9 +91,9 @@ const COMMONJS = {
 } satisfies BuildOptions
 
 /** Bundles `dmq/testing` into `dist/testing`, for `import` and `require`, and the thread in which its clusters run. */
-export async function bundleTesting(): Promise<void> {
+export async function bundleTesting(options: Pick<BuildOptions, 'sourcemap'> = {}): Promise<void> {
   const outdir = join(root, 'dist', 'testing')
-  const common = { ...COMMON, outdir, target: 'node26' }
+  const common = { ...COMMON, ...options, outdir, target: 'node26' }
   const sources = (...names: string[]): string[] => names.map(name => source(`testing/${name}`))
   const doors = sources('index', 'global')
   await build({ ...common, format: 'esm', entryPoints: doors })
@@ -108,73 +112,6 @@ export async function bundleTesting(): Promise<void> {
   // The threads are the same for `import` and `require`.
   for (const name of ['worker', 'formats-thread'])
     writeFileSync(join(outdir, `${name}.js`), `import './${name}.cjs'\n`)
-}
-
-/** The queue library is a package of its own, and the export `dmq/queue`. */
-export const QUEUE_FOLDERS = [join(root, 'packages', 'dmq-queue', 'dist'), join(root, 'dist', 'queue')]
-
-/** Bundles the queue library for `import` and `require`. Resolves with the sources that it is made of. */
-export function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
-  return bundleLibrary('queue-library', folders)
-}
-
-export const BULLMQ_FOLDER = join(root, 'packages', 'dmq-bullmq', 'dist')
-
-/** The files of `dmq-bullmq/register`, which load each other and the backend by their names in the package. */
-const REGISTER = { register: 'register', hooks: 'register/hooks' }
-
-/** Does the same for the backend of BullMQ, and bundles `dmq-bullmq/register`. The backend takes only types from BullMQ. */
-export async function bundleBullMq(folder = BULLMQ_FOLDER): Promise<string[]> {
-  const entryPoints = Object.entries(REGISTER).map(([out, name]) => ({
-    out,
-    in: source(`clients/bullmq-backend/${name}`),
-  }))
-  const common = { ...LIBRARY, entryPoints, outdir: folder, external: ['bullmq'] }
-  const results = await Promise.all([
-    build({ ...common, format: 'esm', plugins: [siblings('.js')] }),
-    build({ ...common, ...COMMONJS, plugins: [siblings('.cjs')] }),
-  ])
-  writeChanged(results, [folder])
-  return bundleLibrary('bullmq-backend', [folder])
-}
-
-function siblings(extension: string): Plugin {
-  return {
-    name: 'siblings',
-    setup: ({ onResolve }) =>
-      onResolve({ filter: /^(\.\.\/index|\.\/register\/hooks)\.ts$/ }, ({ path }) => ({
-        path: `./${basename(path, '.ts')}${extension}`,
-        external: true,
-      })),
-  }
-}
-
-const LIBRARY = { ...COMMON, write: false as const, target: 'node26' }
-
-async function bundleLibrary(room: string, folders: readonly string[]): Promise<string[]> {
-  const common = {
-    ...LIBRARY,
-    outdir: folders[0]!,
-    entryPoints: [source(`clients/${room}/index`)],
-    plugins: [leanRoutes(/\/src\/clients\/(queue-library|bullmq-backend)\//)],
-  }
-  const results = await Promise.all([
-    build({ ...common, format: 'esm' }),
-    build({ ...common, format: 'cjs', outExtension: COMMONJS.outExtension }),
-  ])
-  writeChanged(results, folders)
-  return Object.keys(results[0].metafile.inputs)
-}
-
-function writeChanged(results: readonly { outputFiles: OutputFile[] }[], folders: readonly string[]): void {
-  for (const folder of folders) {
-    mkdirSync(folder, { recursive: true })
-    for (const { path, text } of results.flatMap(({ outputFiles }) => outputFiles)) {
-      const file = join(folder, basename(path))
-      // `npm start` builds it too, perhaps while another command packs it.
-      if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text)
-    }
-  }
 }
 
 /** Bundles the console into `dist/console`, from where nodes serve it. */

@@ -27,6 +27,35 @@ export function licencesOf(folders: readonly string[]): string {
   return `${['The files in this folder contain code of the following packages.', ...each].join(`\n\n${'-'.repeat(80)}\n\n`)}\n`
 }
 
+/** Returns them as a CycloneDX document, for the scanners of users. It has no time and no serial number, so each build gives the same bytes. */
+export function billOfMaterials(folders: readonly string[]): object {
+  const componentOf = (folder: string, type: 'application' | 'library') => {
+    const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+    return {
+      type,
+      name,
+      version,
+      ...(typeof license === 'string' && { licenses: [{ expression: license }] }),
+    }
+  }
+  // One version may lie in several folders.
+  const byUrl = new Map(
+    folders.map(folder => {
+      const component = componentOf(folder, 'library')
+      const purl = `pkg:npm/${component.name.replace('@', '%40')}@${component.version}`
+      return [purl, { ...component, purl }]
+    }),
+  )
+  return {
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    version: 1,
+    // It has no package URL: `dmq` on npm is somebody else's.
+    metadata: { component: componentOf('.', 'application') },
+    components: [...byUrl.values()],
+  }
+}
+
 /** For a package that ships no such file. Ours is the plain Apache licence, which names no owner. */
 function keptTextsOf(name: string, license: unknown): string[] {
   const kept = `scripts/licences/${name.replace('/', '+')}.txt`

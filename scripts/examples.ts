@@ -118,22 +118,6 @@ assert.deepEqual(
   ['dmq-queue'],
 )
 npm(['install', '--no-package-lock', packedAs('dmq-bullmq'), `bullmq@${devDependencies.bullmq}`], runtimes)
-const WITH_GROUP = `import 'dmq-bullmq/register'
-import type { JobsOptions } from 'bullmq'
-export const options: JobsOptions = { group: { id: 'acme' } }`
-// One at a time: the types that one file loads hold for the whole program.
-for (const file of ['group.mts', 'group.cts']) {
-  writeFileSync(join(runtimes, file), WITH_GROUP)
-  const tsc = [
-    join(root, 'node_modules/typescript/bin/tsc'),
-    '--noEmit',
-    '--skipLibCheck',
-    '--module',
-    'nodenext',
-  ]
-  await runWith([process.execPath, ...tsc], file)
-}
-console.log('dmq-bullmq/register brings the type of the option group')
 for (const command of [[process.execPath], ...others]) {
   await using cluster = await startCluster()
   for (const name of ['queue', 'bullmq'])

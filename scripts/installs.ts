@@ -1,5 +1,5 @@
 // installs.ts pack|git: installs the last commit that way, locally and globally, into empty folders outside the clone. Then it writes and
-// reads a record with `dmq up`, and with `dmq/testing`. With `pack` it also runs the samples of the README in a fresh clone.
+// reads a record with `dmq up`, and with `dmq/testing`. With `pack` it also runs the samples of the README in a fresh clone, and checks the types of all packs.
 
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
@@ -11,6 +11,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { freePorts } from '../test/harness/ports.ts'
 import { until } from '../test/harness/until.ts'
+import { checkPacks } from './check-packs.ts'
 import { tryReadme } from './readme-samples.ts'
 
 const root = dirname(import.meta.dirname)
@@ -66,7 +67,10 @@ async function packed(): Promise<string> {
   // Two commands at once in a fresh clone: one waits for the other's install.
   await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
   await tryReadme(clone)
-  return globSync(join(clone, 'dmq-*.tgz'))[0]!
+  const [server] = globSync(join(clone, 'dmq-*.tgz'))
+  await run(clone, 'npm', 'pack', '--workspace', 'dmq-queue', '--workspace', 'dmq-bullmq')
+  checkPacks(clone, join(home, 'typed'))
+  return server!
 }
 
 const way = process.argv[2]

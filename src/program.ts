@@ -1,4 +1,7 @@
 import { Command, CommanderError } from 'commander'
+import { messageOf } from 'dmq-wire/base/errors'
+import { printable } from 'dmq-wire/base/printable'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { addClusterCommands } from './clients/cli/cli.ts'
 import { failureJson, usageError } from './clients/cli/failure.ts'
 import { printJson, printText } from './clients/cli/output.ts'
@@ -6,9 +9,6 @@ import { groupCommands } from './command-groups.ts'
 import { addServerCommands, NODE_COMMANDS } from './server/commands.ts'
 import { EXIT, endWithReader, printFatal } from './server/process.ts'
 import { VERSION } from './server/version.ts'
-import { messageOf } from './shared/base/errors.ts'
-import { printable } from './shared/base/printable.ts'
-import { RequestFailed } from './shared/protocol/rest/client/request-failed.ts'
 
 /** Returns `dmq` with all its commands. With `asJson` it throws mistakes in the command line without printing them. */
 export function createProgram({ asJson = false } = {}): Command {

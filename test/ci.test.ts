@@ -59,7 +59,7 @@ test('CI: the gate takes the cluster tests of the changed folders, and all for a
     [],
   )
   assert.deepEqual(
-    foldersToTest(['src/clients/bullmq-backend/index.ts', 'test/cli/new.cluster.test.ts', 'README.md']),
+    foldersToTest(['packages/dmq-bullmq/src/index.ts', 'test/cli/new.cluster.test.ts', 'README.md']),
     ['bullmq', 'cli', 'docs', 'laws', 'releases'],
   )
   for (const file of ['src/shared/io/disk.ts', 'src/new/a.ts', 'test/kafka/scene.ts', 'package-lock.json'])

@@ -6,7 +6,8 @@ import { TESTS_BY_OTHER_NAMES } from '../scripts/ci/kinds.ts'
 import { projectFiles } from './harness/files.ts'
 
 const root = dirname(import.meta.dirname)
-const files = projectFiles('src/**/*.{ts,tsx}')
+const files = projectFiles('{src,packages/*/src}/**/*.{ts,tsx}')
+const WIRE = 'packages/dmq-wire/src/'
 
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
 
@@ -49,7 +50,10 @@ const NODE_EVERYWHERE = ['node:zlib', 'node:path', 'node:util', 'node:buffer']
 const ROOMS = [...MAY_IMPORT.keys()].sort((a, b) => b.length - a.length)
 
 function roomOf(file: string): string {
-  const [, first, second] = file.split('/')
+  const [top, first, second, third] = file.split('/')
+  // Each folder of the wire is the libraries' part of a room of `shared/`.
+  if (file.startsWith(WIRE)) return `shared/${/^(rest|kafka)$/.test(third!) ? 'protocol' : third}`
+  if (top === 'packages') return first!
   if (!GROUPS.includes(first!)) return first!
   return ROOMS.find(room => file.startsWith(`src/${room}/`)) ?? `${first}/${second}`
 }
@@ -63,16 +67,38 @@ function importsOf(file: string, valuesOnly = false): string[] {
   )
 }
 
+/** Returns the files of this project that a file imports. */
+function filesImportedBy(file: string): string[] {
+  return importsOf(file).flatMap(name => {
+    if (name.startsWith('dmq-wire/')) return `${WIRE}${name.slice('dmq-wire/'.length)}.ts`
+    return name.startsWith('.') ? posix.join(dirname(file), name) : []
+  })
+}
+
+test('a package imports nothing of the server, and the wire has only what a library reaches', () => {
+  const libraries = files.filter(file => file.startsWith('packages/') && !file.startsWith(WIRE))
+  const reached = new Set(libraries)
+  for (const file of reached)
+    for (const imported of filesImportedBy(file)) {
+      const isOwn = imported.split('/')[1] === file.split('/')[1] || imported.startsWith(WIRE)
+      const isOfQueue =
+        roomOf(file) === 'dmq-bullmq' && /dmq-queue\/src\/(index|internal)\.ts$/.test(imported)
+      assert.ok(isOwn || isOfQueue, `${file} may not import ${imported}`)
+      reached.add(imported)
+    }
+  assert.deepEqual(
+    files.filter(file => file.startsWith(WIRE) && !reached.has(file)),
+    [],
+  )
+})
+
 test('every room imports only the rooms below it', () => {
   const rooms = new Set(files.map(roomOf).filter(room => room.includes('/')))
   assert.deepEqual([...rooms].sort(), [...MAY_IMPORT.keys()].sort())
   assert.equal(PURE.length, 8)
-  for (const file of files) {
-    for (const target of importsOf(file).filter(name => name.startsWith('.'))) {
-      const imported = posix.join(dirname(file), target)
+  for (const file of files)
+    for (const imported of filesImportedBy(file))
       assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
-    }
-  }
 })
 
 test('no room may import itself by way of others', () => {
@@ -122,7 +148,7 @@ test('the value machines are pure', () => {
   const forbidden =
     /\b(Date\.now|new Date|Math\.random|setTimeout|setImmediate|setInterval|Promise|async |await |console\.|process\.|Buffer\b)/
   for (const file of files.filter(name => PURE.includes(roomOf(name)))) {
-    const foreign = importsOf(file).filter(name => !name.startsWith('.'))
+    const foreign = importsOf(file).filter(name => !/^(\.|dmq-wire\/)/.test(name))
     assert.deepEqual(foreign, [], `${file} imports ${foreign}`)
     const code = readFileSync(join(root, file), 'utf8').replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*/g, '')
     assert.doesNotMatch(code, forbidden, file)
@@ -133,7 +159,7 @@ test('files, sockets and clocks are reached through io alone', () => {
   const world = /^node:(?!zlib|path|util)/
   // The log in a database has its driver in the same folder. Only nodes with such a log load it.
   const mayTouchTheWorld =
-    /^src\/(shared\/io|server|testing|clients\/(cli|queue-library|bullmq-backend|console)|metadata-node\/raft-log\/sql)\//
+    /^(src\/(shared\/io|server|testing|clients\/(cli|console)|metadata-node\/raft-log\/sql)|packages\/dmq-(queue|bullmq|wire\/src\/io))\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
       NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'shared/security')
@@ -151,14 +177,14 @@ test('files, sockets and clocks are reached through io alone', () => {
 test('every file and folder of src/ that a page names is there', () => {
   for (const page of projectFiles(['*.md', 'docs/**/*.md'])) {
     const text = readFileSync(join(root, page), 'utf8')
-    for (const [path] of text.matchAll(/\b(?:examples\/\w+\/)?src\/[\w./-]*\w(?![\w./*-])/g))
+    for (const [path] of text.matchAll(/\b(?:(?:examples|packages)\/[\w-]+\/)?src\/[\w./-]*\w(?![\w./*-])/g))
       assert.ok(existsSync(join(root, path)), `${page} names ${path}`)
   }
 })
 
 test('names say what things are', () => {
   for (const file of files) {
-    assert.match(file, /^src\/[a-z0-9/-]+\.tsx?$/, `${file} is not in kebab case`)
+    assert.match(file, /^[a-z0-9/-]+\.tsx?$/, `${file} is not in kebab case`)
     assert.doesNotMatch(file, /(utils?|helpers?|common|manager|impl)\b/, file)
   }
 })

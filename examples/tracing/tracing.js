@@ -10,24 +10,33 @@ function watch(channel, start) {
     start: message => spans.set(message, start(message)),
     error(message) {
       spans.get(message).recordException(message.error)
+      spans.get(message).setAttribute('error.type', message.error?.code ?? message.error?.name ?? '_OTHER')
       spans.get(message).setStatus({ code: SpanStatusCode.ERROR })
     },
     asyncEnd: message => spans.get(message).end(),
   })
 }
 
-const attributesOf = queue => ({ 'messaging.system': 'dmq', 'messaging.destination.name': queue })
+const attributesOf = (operation, queue) => ({
+  'messaging.system': 'dmq',
+  'messaging.operation.name': operation,
+  'messaging.operation.type': operation,
+  'messaging.destination.name': queue,
+})
 
 watch('dmq.queue.send', ({ queue, jobs }) => {
-  const span = tracer.startSpan(`send ${queue}`, { kind: SpanKind.PRODUCER, attributes: attributesOf(queue) })
-  for (const { headers } of jobs) propagation.inject(trace.setSpan(context.active(), span), headers)
+  const attributes = attributesOf('send', queue)
+  const span = tracer.startSpan(`send ${queue}`, { kind: SpanKind.PRODUCER, attributes })
+  // A job that brings its trace along, such as from an outbox, keeps it.
+  for (const { headers } of jobs)
+    if (headers.traceparent === undefined) propagation.inject(trace.setSpan(context.active(), span), headers)
   return span
 })
 
 watch('dmq.queue.attempt', message => {
   const { job, handler } = message
   const sender = propagation.extract(ROOT_CONTEXT, job.headers)
-  const attributes = { ...attributesOf(job.queue), 'messaging.message.id': job.id }
+  const attributes = { ...attributesOf('process', job.queue), 'messaging.message.id': job.id }
   const span = tracer.startSpan(`process ${job.queue}`, { kind: SpanKind.CONSUMER, attributes }, sender)
   message.handler = context.bind(trace.setSpan(sender, span), handler)
   return span

@@ -49,4 +49,18 @@ test('a trace leads from the request to each attempt, and into its handler', asy
       'sign up > send emails > process emails fails',
     ],
   )
+  const failed = spans.find(span => span.status.code === SpanStatusCode.ERROR).attributes
+  assert.deepEqual([failed['messaging.operation.name'], failed['error.type']], ['process', 'Error'])
+
+  const traceId = 'a'.repeat(32)
+  await emails.send({}, { headers: { traceparent: `00-${traceId}-${'b'.repeat(16)}-01` } })
+  await cluster.drained('emails')
+  await provider.forceFlush()
+  assert.equal(
+    exporter
+      .getFinishedSpans()
+      .findLast(({ name }) => name === 'smtp')
+      .spanContext().traceId,
+    traceId,
+  )
 })

@@ -19,10 +19,10 @@ const JOBS = [
 
 /** For the start of a path: the folders in `test/` whose cluster tests show what a change there does. The first match counts. */
 export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
-  'src/clients/bullmq-backend/': ['bullmq', 'laws', 'releases'],
+  'packages/dmq-bullmq/src/': ['bullmq', 'laws', 'releases'],
   'src/clients/console/': ['security'],
   'src/clients/copy/': ['cluster', 'copy', 'releases', 'schemas', 'security', 'simulator', 'tiers'],
-  'src/clients/queue-library/': JOBS,
+  'packages/dmq-queue/src/': JOBS,
   'src/shared/schemas/': ['cli', 'releases', 'schemas'],
   ...Object.fromEntries(
     ['attempts', 'delayed-records', 'delivery', 'jobs', 'share-groups', 'shares', 'wiring'].map(room => [

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Setting } from '../../src/shared/base/queue-settings.ts'
+import type { Setting } from 'dmq-wire/base/queue-settings'
 import { root } from '../../test/harness/program.ts'
 import { commandsPage } from './commands-page.ts'
 import { withConfigTables } from './configs-page.ts'
@@ -18,15 +18,15 @@ function typesWith(field: keyof Setting, path: string): Record<string, () => str
 
 /** By path: a function that returns what the file should have now. The types come first, since pages are made of them. */
 export const PAGES: Readonly<Record<string, () => string>> = {
-  ...typesWith('about', 'src/clients/queue-library/types.ts'),
+  ...typesWith('about', 'packages/dmq-queue/src/types.ts'),
   ...typesWith('about', 'src/testing/types.ts'),
-  ...typesWith('isForBullmq', 'src/clients/bullmq-backend/types.ts'),
+  ...typesWith('isForBullmq', 'packages/dmq-bullmq/src/types.ts'),
   // The package has a copy of this page, so it links to no other.
   'docs/reference/dmq-queue.md': () =>
     libraryPage(
       'The dmq-queue library',
       'Everything that `dmq-queue` exports, for sending jobs and running workers. The package of the server exports the same as `dmq/queue`. Begin with [connect](#connect).',
-      { 'dmq-queue': join(root, 'src/clients/queue-library/index.ts') },
+      { 'dmq-queue': join(root, 'packages/dmq-queue/src/index.ts') },
     ),
   'docs/reference/testing.md': () =>
     libraryPage(

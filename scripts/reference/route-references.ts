@@ -1,4 +1,4 @@
-import type { Route } from '../../src/shared/protocol/rest/route.ts'
+import type { Route } from 'dmq-wire/rest/route'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import {
   byPath,

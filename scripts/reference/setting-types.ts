@@ -1,8 +1,9 @@
 // The libraries ship declarations that stand alone, with a comment for each field. So the settings of a queue are written into their types.
 
-import { mapSettings, purposeOf, type Setting } from '../../src/shared/base/queue-settings.ts'
+import { mapSettings, purposeOf, type Setting } from 'dmq-wire/base/queue-settings'
 
-const BEGIN = '  // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.\n'
+const BEGIN =
+  '  // From here on, `npm run reference` writes the fields of `packages/dmq-wire/src/base/queue-settings.ts`.\n'
 const UNITS: Partial<Record<Setting['kind'], string>> = { duration: ' In milliseconds.', size: ' In bytes.' }
 
 function typeOf(setting: Setting): string {

@@ -1,4 +1,4 @@
-import { counted } from '../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Exposition } from '../shared/base/exposition.ts'
 import type { Clock } from '../shared/io/clock.ts'
 import { CLOSING_REASONS, type OnClosing } from '../shared/io/closing.ts'

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { messageOf } from '../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { AppOptions } from '../shared/http/app.ts'
 import { OwnHosts } from '../shared/http/own-hosts.ts'
 import type { Services } from '../shared/io/services.ts'

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { requireTextFile } from '../shared/io/text-file.ts'
+import { requireTextFile } from 'dmq-wire/io/text-file'
 
 /**
  * Makes a folder for keys and data, and keeps them out of a project's git repository. A new or empty folder is ignored whole. One that

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { FatalError, messageOf } from '../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { Disk } from '../shared/io/disk.ts'
 import type { Random } from '../shared/io/random.ts'
 

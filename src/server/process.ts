@@ -1,5 +1,5 @@
-import { FatalError, isExplained, messageOf } from '../shared/base/errors.ts'
-import { printableLines } from '../shared/base/printable.ts'
+import { FatalError, isExplained, messageOf } from 'dmq-wire/base/errors'
+import { printableLines } from 'dmq-wire/base/printable'
 import { stopThenGiveUp } from '../shared/io/repeated-signals.ts'
 
 /** Exit codes of every `dmq` process and command. */

@@ -1,17 +1,17 @@
 // Jobs as a test sees them.
 
-import { bodyIn } from '../shared/base/body-text.ts'
-import { printable } from '../shared/base/printable.ts'
+import { bodyIn } from 'dmq-wire/base/body-text'
+import { printable } from 'dmq-wire/base/printable'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { foundJobOf } from 'dmq-wire/rest/found-job'
+import type { ShownRecord } from 'dmq-wire/rest/letter-schemas'
+import { whyStopped } from 'dmq-wire/rest/queue-counts'
+import type { QueueView } from 'dmq-wire/rest/queue-view-schemas'
+import { bytesOf } from 'dmq-wire/rest/record-line'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import { RUN_HEADER } from 'dmq-wire/rest/status-limits'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
-import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/schedule-headers.ts'
-import { foundJobOf } from '../shared/protocol/rest/found-job.ts'
-import type { ShownRecord } from '../shared/protocol/rest/letter-schemas.ts'
-import { whyStopped } from '../shared/protocol/rest/queue-counts.ts'
-import type { QueueView } from '../shared/protocol/rest/queue-view-schemas.ts'
-import { bytesOf } from '../shared/protocol/rest/record-line.ts'
-import type { Content } from '../shared/protocol/rest/record-schemas.ts'
-import { RUN_HEADER } from '../shared/protocol/rest/status-limits.ts'
-import type { JobStatus } from '../shared/protocol/rest/status-schemas.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10

@@ -3,7 +3,7 @@ import { dirname, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { deserialize, serialize } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import { requireNode } from '../shared/base/node-version.ts'
+import { requireNode } from 'dmq-wire/base/node-version'
 
 requireNode('dmq/testing', process.versions)
 

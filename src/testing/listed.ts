@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import { positionText } from '../shared/base/position-text.ts'
-import { printable } from '../shared/base/printable.ts'
 import type { StoredRecord } from './types.ts'
 
 const SHOWN_MAX = 10

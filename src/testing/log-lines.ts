@@ -1,4 +1,4 @@
-import { printable } from '../shared/base/printable.ts'
+import { printable } from 'dmq-wire/base/printable'
 
 const KEPT = 5_000
 const TOLD = 20

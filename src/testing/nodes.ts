@@ -1,6 +1,6 @@
+import { hostPort, httpUrl } from 'dmq-wire/base/node-address'
 import { type MetadataServer, startMetadataServer } from '../server/metadata/metadata-server.ts'
 import { type StorageServer, startStorageServer } from '../server/storage/storage-server.ts'
-import { hostPort, httpUrl } from '../shared/base/node-address.ts'
 import { ClusterKey } from '../shared/io/cluster-key.ts'
 import { MemoryBucket } from '../shared/io/memory-bucket.ts'
 import { nodeRandom } from '../shared/io/node-random.ts'

@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os'
-import { hostFault, hostPort } from '../shared/base/node-address.ts'
+import { hostFault, hostPort } from 'dmq-wire/base/node-address'
 import { KAFKA_LISTENER } from '../storage-node/broker/listener.ts'
 import { HOST } from './free-ports.ts'
 import type { ClusterOptions } from './types.ts'

@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util'
-import { mapSettings } from '../shared/base/queue-settings.ts'
-import { type ValueRule as Rule, ruleOf } from '../shared/base/setting-rules.ts'
+import { mapSettings } from 'dmq-wire/base/queue-settings'
+import { type ValueRule as Rule, ruleOf } from 'dmq-wire/base/setting-rules'
 import type {
   AclOptions,
   AdvanceOptions,

@@ -88,7 +88,7 @@ export type QueueOptions = {
   readonly direct?: true
   /** Further configs of the queue. */
   readonly config?: Readonly<Record<string, string>>
-  // From here on, `npm run reference` writes the fields of `shared/base/queue-settings.ts`.
+  // From here on, `npm run reference` writes the fields of `packages/dmq-wire/src/base/queue-settings.ts`.
   /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
   readonly where?: string | undefined
   /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */

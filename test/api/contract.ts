@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { ERRORS, type ErrorCode } from '../../src/shared/base/errors.ts'
+import { ERRORS, type ErrorCode } from 'dmq-wire/base/errors'
 import { authorize, ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import { type Answer, ask } from '../harness/http.ts'
 import type { NodeProcess } from '../harness/node-process.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
-import type { Route } from '../../src/shared/protocol/rest/route.ts'
+import type { Route } from 'dmq-wire/rest/route'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { Cluster } from '../harness/cluster.ts'
 import fc from '../harness/fast-check.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DmqError } from '../../src/shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { endpointsOf } from '../../src/shared/rest/endpoint.ts'
 import { SessionEndpoints } from '../../src/shared/rest/session-endpoints.ts'

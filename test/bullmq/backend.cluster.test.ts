@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { bundleBullMq } from '../../scripts/bundle.ts'
-import { Fetcher } from '../../src/clients/bullmq-backend/fetcher.ts'
-import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
-import { Link } from '../../src/clients/bullmq-backend/link.ts'
+import { Fetcher } from '../../packages/dmq-bullmq/src/fetcher.ts'
+import { dmqBackend, queueNameOf } from '../../packages/dmq-bullmq/src/index.ts'
+import { Link } from '../../packages/dmq-bullmq/src/link.ts'
 import { topicNameFault } from '../../src/shared/metadata/topic.ts'
+import { installLibraries } from '../harness/built-libraries.ts'
 import fc from '../harness/fast-check.ts'
 import { ask } from '../harness/http.ts'
 import { storedStatus } from '../harness/statuses.ts'
@@ -67,21 +67,21 @@ afterEach(async () => {
 })
 after(() => scene?.[Symbol.asyncDispose]())
 
-test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
+test('dmq-bullmq: its bundle needs nothing but Node and dmq-queue, and refuses wrong options at once', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
   t.after(() => rmSync(folder, { recursive: true }))
-  const sources = await bundleBullMq(folder)
+  const sources = await installLibraries(folder)
   assert.deepEqual(
-    sources.filter(
-      source =>
-        !/^(src\/(clients\/(queue-library|bullmq-backend)|shared\/(protocol|base))\/|lean-routes:)/.test(
-          source,
-        ),
-    ),
+    sources.filter(source => !/^(packages\/dmq-(bullmq|wire)\/src\/|lean-routes:)/.test(source)),
     [],
   )
-  assert.doesNotMatch(readFileSync(join(folder, 'index.cjs'), 'utf8'), /require\("(?!node:)/)
-  const built = createRequire(import.meta.url)(join(folder, 'index.cjs'))
+  const file = join(folder, 'node_modules/dmq-bullmq/dist/index.cjs')
+  // Its copy of a class of the wire would not know the instances that dmq-queue makes.
+  assert.doesNotMatch(
+    readFileSync(file, 'utf8'),
+    /require\("(?!node:|dmq-queue\/internal)|instanceof (RequestFailed|DmqError)/,
+  )
+  const built = createRequire(import.meta.url)(file)
   assert.deepEqual(Object.keys(built), ['dmqBackend', 'moveFromRedis', 'queueNameOf', 'rateLimitGroup'])
   assert.throws(() => built.dmqBackend({ urls: undefined }), /needs urls/)
   assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as bullmq from 'bullmq'
-import { databaseOf } from '../../src/clients/bullmq-backend/database.ts'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { databaseOf } from '../../packages/dmq-bullmq/src/database.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { Application } from './application.ts'
 

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
-import { bundleBullMq } from '../../scripts/bundle.ts'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
 import { listens } from '../harness/apache-kafka/kafka.ts'
+import { installLibraries } from '../harness/built-libraries.ts'
 import { ask } from '../harness/http.ts'
 import { freePorts } from '../harness/ports.ts'
 import { root } from '../harness/program.ts'
@@ -34,19 +34,17 @@ before(async () => {
     recursive: true,
     filter: path => !/node_modules|\.next$/.test(path.slice(root.length)),
   })
-  const { 'dmq-bullmq': _, ...others } = JSON.parse(
-    readFileSync(join(project, 'package.json'), 'utf8'),
-  ).dependencies
+  const {
+    'dmq-bullmq': _,
+    'dmq-queue': __,
+    ...others
+  } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8')).dependencies
   writeFileSync(
     join(project, 'package.json'),
     JSON.stringify({ type: 'module', dependencies: { ...others, ioredis: '6.2.0' } }),
   )
   await run('npm', 'install', '--ignore-scripts', '--no-audit', '--prefer-offline')
-  await bundleBullMq(join(project, 'node_modules/dmq-bullmq/dist'))
-  cpSync(
-    join(root, 'packages/dmq-bullmq/package.json'),
-    join(project, 'node_modules/dmq-bullmq/package.json'),
-  )
+  await installLibraries(project)
   ;[scene, redis] = await Promise.all([Scene.start(), startRedis(folder, { syncs: false })])
 })
 after(async () => {
@@ -56,8 +54,15 @@ after(async () => {
 })
 
 /** Builds and starts the application, and signs up. Resolves with where the job is, and with the lines of `register`. */
-async function signUp(NODE_OPTIONS: string): Promise<{ dmq: number; redis: number; lines: string[] }> {
+async function signUp(
+  NODE_OPTIONS: string,
+  isStandalone = false,
+): Promise<{ dmq: number; redis: number; lines: string[] }> {
   await run(process.execPath, NEXT, 'build')
+  // As in an image, it lies where no other packages are above it.
+  const cwd = isStandalone ? join(folder, 'image') : project
+  if (isStandalone)
+    cpSync(join(project, '.next/standalone'), cwd, { recursive: true, verbatimSymlinks: true })
   const [port] = (await freePorts(1)) as [number]
   const REDIS_URL = `redis://${redis.connection.host}:${redis.connection.port}`
   const env = {
@@ -65,10 +70,12 @@ async function signUp(NODE_OPTIONS: string): Promise<{ dmq: number; redis: numbe
     NODE_OPTIONS,
     REDIS_URL,
     DMQ_ALLOW_REDIS: 'true',
+    HOSTNAME: HOST,
+    PORT: `${port}`,
     DMQ_URL: scene.cluster.restUrl,
   }
-  const command = [process.execPath, NEXT, 'start', '--hostname', HOST, '--port', `${port}`]
-  const server = new ForeignServer('Next.js', { host: HOST, port }, command, { cwd: project, env })
+  const command = [process.execPath, ...(isStandalone ? ['server.js'] : [NEXT, 'start', '--hostname', HOST])]
+  const server = new ForeignServer('Next.js', { host: HOST, port }, command, { cwd, env })
   try {
     await until('Next.js listens', () => listens(port))
     const { status } = await ask('POST', `${server.url}/api/signups`, { email: 'ada@example.com' })
@@ -100,6 +107,14 @@ async function assertWarns(NODE_OPTIONS: string): Promise<void> {
   assert.deepEqual(jobs, { dmq: 0, redis: 1 })
   assert.match(lines.join('\n'), /^[^\n]* ARE ON REDIS, .*serverExternalPackages: \['bullmq'\][^\n]*$/)
 }
+
+test('Next.js: the standalone output has the libraries, and its job is in DMQ', async () => {
+  const config = join(project, 'next.config.mjs')
+  const usual = readFileSync(config, 'utf8')
+  writeFileSync(config, usual.replace('export default {', "export default { output: 'standalone',"))
+  assert.deepEqual(await signUp(FLAG, true), IN_DMQ)
+  writeFileSync(config, usual)
+})
 
 test('Next.js: with serverExternalPackages the job is in DMQ, and without it the program is told', async () => {
   assert.deepEqual(await signUp(FLAG), IN_DMQ)

@@ -2,16 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { parseEnv } from 'node:util'
 import { type BuildOptions, build } from 'esbuild'
-import { bundleBullMq } from '../../scripts/bundle.ts'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
-import { connect } from '../../src/clients/queue-library/index.ts'
-import { root } from '../harness/program.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
+import { installLibraries } from '../harness/built-libraries.ts'
 import { peerClient, peerModules } from '../harness/queue-peers.ts'
 import { type Redis, startRedis } from '../harness/redis.ts'
 import { SecureCluster } from '../harness/secure-cluster.ts'
@@ -80,8 +79,7 @@ before(async () => {
     dmqBackend({ urls: scene.cluster.urls, timeoutMs: PATIENTLY.withinMs }),
   )
   for (const one of [project, projectOn5]) {
-    await bundleBullMq(join(one, 'node_modules/dmq-bullmq/dist'))
-    cpSync(join(root, 'packages/dmq-bullmq/package.json'), join(one, 'node_modules/dmq-bullmq/package.json'))
+    await installLibraries(one)
     install(one === project ? 'bullmq' : 'bullmq-5', one)
   }
   symlinkSync(join(peerModules(), 'ioredis'), join(project, 'node_modules/ioredis'))
@@ -291,6 +289,25 @@ test('register beside another loader: tells of the copy that it has loaded', asy
     /^dmq-bullmq\/register: BullMQ 6\S+ in .*redis-connection\.js .* another loader, .*\n$/,
   )
   assert.deepEqual(await jobsOf(ran), { dmq: [], redis: ['loaded'] })
+})
+
+test('register beside an asynchronous load hook: a queue of the copy that it hides fails, and says why', async () => {
+  const hook = `import { readFileSync } from 'node:fs'
+    export async function load(url, context, next) {
+      const loaded = await next(url, context)
+      return loaded.format === 'commonjs' ? { ...loaded, source: readFileSync(new URL(url)) } : loaded
+    }`
+  write(join(project, 'hook.mjs'), hook)
+  write(
+    join(project, 'loader.mjs'),
+    "import { register } from 'node:module'; register('./hook.mjs', import.meta.url)",
+  )
+  const ran = await run('mjs', "import plugin from 'plugin'; await plugin.add('hidden')", {
+    flags: ['--no-warnings', '--import', './loader.mjs', ...FLAG],
+    env: { DMQ_URL: scene.cluster.restUrl, DMQ_ALLOW_REDIS: '' },
+  })
+  assert.match(ran.printed, /another loader, so ITS QUEUES ARE ON REDIS/)
+  assert.deepEqual([ran.hasFailed, await jobsOf(ran)], [true, { dmq: [], redis: [] }])
 })
 
 test('register: is silent for a cache, for a queue that is kept on Redis, for a Relay, and for other emitters', async () => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { after, afterEach, before, test } from 'node:test'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { connect, Reject } from '../../src/clients/queue-library/index.ts'
+import { connect, Reject } from '../../packages/dmq-queue/src/index.ts'
 import { CHROMIUM, launch, Visit } from '../harness/console/browser.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { unlessInstalled } from '../harness/installed.ts'

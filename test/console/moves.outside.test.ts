@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { CHROMIUM, launch, Visit } from '../harness/console/browser.ts'
 import { produce } from '../harness/console/scene.ts'

@@ -19,7 +19,7 @@ for (const [path, textOf] of Object.entries(PAGES))
   })
 
 test('reference: the page of a library has every export and member of its types', () => {
-  const sources = { 'dmq-queue': 'src/clients/queue-library/types.ts', testing: 'src/testing/types.ts' }
+  const sources = { 'dmq-queue': 'packages/dmq-queue/src/types.ts', testing: 'src/testing/types.ts' }
   for (const [name, source] of Object.entries(sources)) {
     const page = PAGES[`docs/reference/${name}.md`]!()
     const sections = new Map(page.split(/^## /m).map(section => [section.split('\n')[0], section]))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, type TestContext, test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { freePortsInRow } from '../harness/ports.ts'
 import { until, within } from '../harness/until.ts'

@@ -36,7 +36,7 @@ export function runSample(
   const code = sample
     .replace('http://localhost:9091', cluster.restUrl)
     .replace('localhost:19092', cluster.brokers[0]!)
-    .replace('dmq-queue', import.meta.resolve('../../src/clients/queue-library/index.ts'))
+    .replace('dmq-queue', import.meta.resolve('../../packages/dmq-queue/src/index.ts'))
   const child = spawn(process.execPath, ['--input-type=module', '--eval', code], {
     cwd,
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env },

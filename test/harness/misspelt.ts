@@ -68,7 +68,7 @@ let words: ReadonlySet<string> | undefined
 
 function isInSources(name: string): boolean {
   words ??= new Set(
-    globSync('src/**/*.ts', { cwd: root }).flatMap(
+    globSync('{src,packages/*/src}/**/*.ts', { cwd: root }).flatMap(
       file => readFileSync(join(root, file), 'utf8').match(/\w+/g) ?? [],
     ),
   )

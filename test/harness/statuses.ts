@@ -1,7 +1,7 @@
 // The statuses of tracked jobs as their leader has them, with more than `queue.job` shows.
 
-import { askQueue } from '../../src/clients/queue-library/job-info.ts'
-import { parsed, textIn } from '../../src/clients/queue-library/job-value.ts'
+import { askQueue } from '../../packages/dmq-queue/src/job-info.ts'
+import { parsed, textIn } from '../../packages/dmq-queue/src/job-value.ts'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 
 async function read(queue: any, body: object): Promise<any[]> {

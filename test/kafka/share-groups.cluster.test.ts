@@ -1,8 +1,8 @@
 // What the referee cannot compare: several brokers, limits, rights that change, and what only DMQ does.
 import assert from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from 'dmq-wire/security/acl'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
-import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../src/shared/security/acl.ts'
 import { Gate } from '../../src/testing/gate.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'

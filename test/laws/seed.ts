@@ -3,7 +3,7 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { SendTrace } from '../../src/clients/queue-library/index.ts'
+import type { SendTrace } from '../../packages/dmq-queue/src/index.ts'
 import { Chance } from '../harness/chance.ts'
 import fc from '../harness/fast-check.ts'
 import { within } from '../harness/until.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { type Queue, Retry } from '../../src/clients/queue-library/index.ts'
+import { type Queue, Retry } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, QUIETLY, Scene, untilAborted } from './scene.ts'

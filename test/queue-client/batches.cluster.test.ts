@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { Reject } from '../../src/clients/queue-library/index.ts'
+import { Reject } from '../../packages/dmq-queue/src/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'

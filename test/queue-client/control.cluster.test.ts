@@ -7,7 +7,7 @@ import {
   Reject,
   Retry,
   type WhichJob,
-} from '../../src/clients/queue-library/index.ts'
+} from '../../packages/dmq-queue/src/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until, within } from '../harness/until.ts'

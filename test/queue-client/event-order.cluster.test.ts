@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'
 import { create, dmq, drain, numbers, scene, useScene } from './event-scene.ts'

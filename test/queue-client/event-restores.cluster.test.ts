@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import { until } from '../harness/until.ts'
 import { create, dmq, drain, numbers, scene, useScene, valuesOf, write } from './event-scene.ts'
 

@@ -1,7 +1,7 @@
 // What the tests of subscriptions share.
 
 import { after, afterEach, before } from 'node:test'
-import type { Job, Queue, QueueOptions, QueueSettings } from '../../src/clients/queue-library/index.ts'
+import type { Job, Queue, QueueOptions, QueueSettings } from '../../packages/dmq-queue/src/index.ts'
 import { runCommand } from '../harness/cli.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CompressionTypes } from 'kafkajs'
-import { Reject } from '../../src/clients/queue-library/index.ts'
+import { Reject } from '../../packages/dmq-queue/src/index.ts'
 import { avroOf, registerUploads } from '../harness/avro-events.ts'
 import { ask } from '../harness/http.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Queue, Reject } from '../../src/clients/queue-library/index.ts'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
+import { type Queue, Reject } from '../../packages/dmq-queue/src/index.ts'
 import { runCommand } from '../harness/cli.ts'
 import { clientOf } from '../harness/kafka/kafkajs.ts'
 import { until } from '../harness/until.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseExactly, stringifyExactly } from '../../src/clients/queue-library/big-integers.ts'
-import { contentOfText, exactTextOf } from '../../src/clients/queue-library/exact-text.ts'
-import { bytesOf, contentOf } from '../../src/shared/protocol/rest/record-line.ts'
+import { contentOfText, exactTextOf } from 'dmq-wire/rest/exact-text'
+import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
+import { parseExactly, stringifyExactly } from '../../packages/dmq-queue/src/big-integers.ts'
 import fc from '../harness/fast-check.ts'
 
 const textOf = (bytes: Uint8Array) => exactTextOf(contentOf(Buffer.from(bytes)))!

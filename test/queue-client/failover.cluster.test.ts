@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/http.ts'
 import { answers } from '../harness/node-process.ts'

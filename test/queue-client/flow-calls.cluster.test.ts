@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { type NewChild, type Queue, Reject, WaitFor } from '../../src/clients/queue-library/index.ts'
+import { type NewChild, type Queue, Reject, WaitFor } from '../../packages/dmq-queue/src/index.ts'
 import { runCommand } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, Scene } from './scene.ts'

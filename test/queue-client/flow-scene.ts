@@ -1,7 +1,7 @@
 // Two queues for a flow, with the commands of an operator.
 
 import { after, afterEach, before } from 'node:test'
-import type { Queue } from '../../src/clients/queue-library/index.ts'
+import type { Queue } from '../../packages/dmq-queue/src/index.ts'
 import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { Scene } from './scene.ts'

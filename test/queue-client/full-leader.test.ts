@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OwnChildren } from '../../src/clients/queue-library/jobs/children.ts'
-import { chosenVerdict } from '../../src/clients/queue-library/verdicts.ts'
+import { OwnChildren } from '../../packages/dmq-queue/src/jobs/children.ts'
+import { chosenVerdict } from '../../packages/dmq-queue/src/verdicts.ts'
 
 const status = { id: 'parent', lock: 1, position: { partition: -1, offset: 0 } }
 

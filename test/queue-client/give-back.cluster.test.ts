@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import * as bullmq from 'bullmq'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
 import { Application } from '../bullmq/application.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'

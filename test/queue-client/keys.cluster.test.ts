@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { type Queue, Reject, Retry, WaitFor } from '../../src/clients/queue-library/index.ts'
+import { type Queue, Reject, Retry, WaitFor } from '../../packages/dmq-queue/src/index.ts'
 import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, QUIETLY, Scene } from './scene.ts'

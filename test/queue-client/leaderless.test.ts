@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 
 for (const [verb, body, expected] of [
   ['job', { jobs: [] }, null],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { JobInfo, Queue } from '../../src/clients/queue-library/index.ts'
+import type { JobInfo, Queue } from '../../packages/dmq-queue/src/index.ts'
 import { failureOf, Scene } from './scene.ts'
 
 let scene: Scene

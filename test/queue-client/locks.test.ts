@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
-import { Locks } from '../../src/clients/queue-library/locks.ts'
-import type { Nodes } from '../../src/clients/queue-library/nodes.ts'
-import { RequestFailed } from '../../src/shared/protocol/rest/client/request-failed.ts'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import { Locks } from '../../packages/dmq-queue/src/locks.ts'
+import type { Nodes } from '../../packages/dmq-queue/src/nodes.ts'
 import { within } from '../harness/until.ts'
 
 type Renewal = PromiseWithResolvers<{ body: { lost: string[] } }> & { readonly renew: string[] }

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { connect } from '../../src/clients/queue-library/index.ts'
-import { Nodes } from '../../src/clients/queue-library/nodes.ts'
-import { Pulse } from '../../src/clients/queue-library/pulse.ts'
-import { Transport } from '../../src/clients/queue-library/transport.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
+import { Nodes } from '../../packages/dmq-queue/src/nodes.ts'
+import { Pulse } from '../../packages/dmq-queue/src/pulse.ts'
+import { Transport } from '../../packages/dmq-queue/src/transport.ts'
 
 /** Returns a function that tells of a refusal by the present node, and resolves with the name of the one that is asked next. */
 function refusals(t: TestContext, names: readonly string[]) {

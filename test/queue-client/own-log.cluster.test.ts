@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { after, afterEach, before, test } from 'node:test'
-import { dmqBackend } from '../../src/clients/bullmq-backend/index.ts'
+import { dmqBackend } from '../../packages/dmq-bullmq/src/index.ts'
 import { shareGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/share-groups.ts'
 import { Application } from '../bullmq/application.ts'
 import { runDmq } from '../harness/cli.ts'

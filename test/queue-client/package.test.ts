@@ -4,22 +4,20 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { bundleQueue } from '../../scripts/bundle.ts'
-import * as here from '../../src/clients/queue-library/index.ts'
-import { chosenVerdict } from '../../src/clients/queue-library/verdicts.ts'
+import * as here from '../../packages/dmq-queue/src/index.ts'
+import { chosenVerdict } from '../../packages/dmq-queue/src/verdicts.ts'
+import { bundleQueue } from '../../scripts/bundle-libraries.ts'
 
 test('dmq/queue: its bundle has no dependency and nothing of the server, and another copy knows its errors', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-queue-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const sources = await bundleQueue([folder])
   assert.deepEqual(
-    sources.filter(
-      source => !/^(src\/(clients\/queue-library|shared\/(protocol|base))\/|lean-routes:)/.test(source),
-    ),
+    sources.filter(source => !/^(packages\/dmq-(queue|wire)\/src\/|lean-routes:)/.test(source)),
     [],
   )
   const file = join(folder, 'index.cjs')
-  assert.doesNotMatch(readFileSync(file, 'utf8'), /require\("(?!node:)/)
+  assert.doesNotMatch(readFileSync(join(folder, 'internal.cjs'), 'utf8'), /require\("(?!node:)/)
 
   const { Reject, ...others } = createRequire(import.meta.url)(file)
   assert.deepEqual(Object.keys(others), ['QueueError', 'Retry', 'WaitFor', 'connect'])

@@ -35,7 +35,7 @@ function example(text: string): string {
     .find(code => code.includes(text))!
     .replace('http://localhost:9091', cluster.restUrl)
     .replace('http://localhost:8081', cluster.urls[0]!)
-    .replace('dmq-queue', import.meta.resolve('../../src/clients/queue-library/index.ts'))
+    .replace('dmq-queue', import.meta.resolve('../../packages/dmq-queue/src/index.ts'))
 }
 
 const reasons = async () => (await cluster.deadLetters('emails')).map(({ reason }) => reason)

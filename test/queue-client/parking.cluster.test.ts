@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { Job, Queue, QueueOptions, QueueSettings } from '../../src/clients/queue-library/index.ts'
+import type { Job, Queue, QueueOptions, QueueSettings } from '../../packages/dmq-queue/src/index.ts'
 import { avroOf, registerUploads } from '../harness/avro-events.ts'
 import { Chance } from '../harness/chance.ts'
 import { runCommand } from '../harness/cli.ts'

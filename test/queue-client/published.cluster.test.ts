@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { Job } from '../../src/clients/queue-library/index.ts'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import type { Job } from '../../packages/dmq-queue/src/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { TargetWriter } from '../../src/storage-node/delayed-records/target-writer.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
@@ -90,7 +90,7 @@ test('a completion that is repeated after its topic was deleted is not called re
   await cluster.dmq('topic', 'delete', 'out', '--yes')
   await until('its node knows', async () => !cluster.nodes.running[0]!.broker.clusterView.image.topic('out'))
   assert.equal((await post('acknowledge', { complete })).refused, undefined)
-  assert.equal((await queue.job(id))!.state, 'completed')
+  assert.equal((await queue.job(id))!.phase, 'completed')
 })
 
 test('a value is encoded with its schema, so another queue gets it as JSON', async () => {

@@ -3,7 +3,7 @@ import { request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import type { Socket } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { CALL_STREAM, FrameReader, frameOf } from '../../src/shared/protocol/rest/call-frames.ts'
+import { CALL_STREAM, FrameReader, frameOf } from 'dmq-wire/rest/call-frames'
 import { until } from '../harness/until.ts'
 
 export type Response = { status: number; headers: Record<string, string>; text: string }

@@ -7,7 +7,7 @@ import { root } from '../harness/program.ts'
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
 test('the program that tries dmq-queue on Node, Bun and Deno calls every public method', () => {
-  const methods = read('src/clients/queue-library/types.ts').matchAll(/^ {2}(\w+)(?:<.*?>)?\(/gm)
+  const methods = read('packages/dmq-queue/src/types.ts').matchAll(/^ {2}(\w+)(?:<.*?>)?\(/gm)
   const program = read('scripts/runtimes/queue.mjs')
   const names = Array.from(methods, ([, name]) => name)
   assert.ok(names.includes('result'))

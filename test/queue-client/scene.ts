@@ -7,7 +7,7 @@ import {
   type ConnectOptions,
   connect,
   type QueueError,
-} from '../../src/clients/queue-library/index.ts'
+} from '../../packages/dmq-queue/src/index.ts'
 import {
   type Cluster,
   type ClusterOptions,

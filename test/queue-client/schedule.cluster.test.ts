@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { type Job, type Queue, Reject, type SendOptions } from '../../src/clients/queue-library/index.ts'
+import { type Job, type Queue, Reject, type SendOptions } from '../../packages/dmq-queue/src/index.ts'
 import { outcomesQueryOf } from '../../src/shared/protocol/rest/client/repeat-calls.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { Queue } from '../../src/clients/queue-library/index.ts'
+import type { Queue } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, HOUR_MS, Scene } from './scene.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { connect, QueueError } from '../../src/clients/queue-library/index.ts'
+import { connect, QueueError } from '../../packages/dmq-queue/src/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
+import type { Queue, SendOptions } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { produce } from '../harness/kafka/apis.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { Queue, QueueOptions, QueueSettings } from '../../src/clients/queue-library/index.ts'
+import type { Queue, QueueOptions, QueueSettings } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'

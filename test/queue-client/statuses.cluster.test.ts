@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import {
   type JobEvent,
   type Queue,
   type QueueError,
   Reject,
   Retry,
-} from '../../src/clients/queue-library/index.ts'
-import { JobCalls } from '../../src/clients/queue-library/jobs/job-calls.ts'
-import { STATUS_LIMITS } from '../../src/shared/protocol/rest/status-limits.ts'
+} from '../../packages/dmq-queue/src/index.ts'
+import { JobCalls } from '../../packages/dmq-queue/src/jobs/job-calls.ts'
 import { ask } from '../harness/http.ts'
 import { storedStatus, storedStatuses } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'

@@ -5,9 +5,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Duplex } from 'node:stream'
 import { after, afterEach, before, test } from 'node:test'
-import { bundleQueue } from '../../scripts/bundle.ts'
-import { CallStream } from '../../src/clients/queue-library/call-stream.ts'
-import type { Queue } from '../../src/clients/queue-library/index.ts'
 import {
   CALL_BYTES_MAX,
   CALL_STREAM,
@@ -16,7 +13,10 @@ import {
   OPEN_CALLS_MAX,
   SEND_PLAINLY,
   STREAMED_ROUTES,
-} from '../../src/shared/protocol/rest/call-frames.ts'
+} from 'dmq-wire/rest/call-frames'
+import { CallStream } from '../../packages/dmq-queue/src/call-stream.ts'
+import type { Queue } from '../../packages/dmq-queue/src/index.ts'
+import { bundleQueue } from '../../scripts/bundle-libraries.ts'
 import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { TcpProxy } from '../harness/tcp-proxy.ts'
 import { until, within } from '../harness/until.ts'

@@ -1,6 +1,6 @@
 // The type checker is the test: each line that is marked must be refused, and no other.
 
-import { type Connection, type NewChild, type Queue, WaitFor } from '../../src/clients/queue-library/index.ts'
+import { type Connection, type NewChild, type Queue, WaitFor } from '../../packages/dmq-queue/src/index.ts'
 
 export async function uses(dmq: Connection, untyped: Queue<string>, declared: NewChild[]): Promise<unknown> {
   const pages = dmq.queue<{ kind: 'scan' | 'photo'; sizes: number[] }, number>('pages')

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import type { Queue, SendOptions } from '../../src/clients/queue-library/index.ts'
+import type { Queue, SendOptions } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'

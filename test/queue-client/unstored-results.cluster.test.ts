@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import type { QueueError } from '../../src/clients/queue-library/index.ts'
+import type { QueueError } from '../../packages/dmq-queue/src/index.ts'
 import { runDmq } from '../harness/cli.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
-import { connect } from '../../src/clients/queue-library/index.ts'
-import { jsonOf } from '../../src/clients/queue-library/job-value.ts'
-import { reasonOf } from '../../src/clients/queue-library/reasons.ts'
-import { RequestSize } from '../../src/clients/queue-library/request-size.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
+import { jsonOf } from '../../packages/dmq-queue/src/job-value.ts'
+import { reasonOf } from '../../packages/dmq-queue/src/reasons.ts'
+import { RequestSize } from '../../packages/dmq-queue/src/request-size.ts'
 
 test('values: what JSON would lose is refused with its path, unless lossyJson is set', async () => {
   const cases: [unknown, string][] = [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import { type Queue, Reject, Retry } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { served } from '../queues/queue-scene.ts'

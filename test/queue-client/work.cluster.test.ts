@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { after, afterEach, before, test } from 'node:test'
-import { type Job, type QueueError, Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import { type Job, type QueueError, Reject, Retry } from '../../packages/dmq-queue/src/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until, within } from '../harness/until.ts'

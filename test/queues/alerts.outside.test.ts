@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { type Sample, scrape } from '../harness/exposition-format.ts'
 import { ask } from '../harness/http.ts'

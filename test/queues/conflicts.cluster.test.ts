@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Change, ChangeResult, ChangesBody } from '../../src/shared/protocol/rest/job-change-schemas.ts'
-import type { ReadAnswer, ReadBody } from '../../src/shared/protocol/rest/job-read-schemas.ts'
+import type { Change, ChangeResult, ChangesBody } from 'dmq-wire/rest/job-change-schemas'
+import type { ReadAnswer, ReadBody } from 'dmq-wire/rest/job-read-schemas'
 import { sharedScene } from './delivery-scene.ts'
 
 describe('conflicts of changes', () => {

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
-import { connect, Reject } from '../../src/clients/queue-library/index.ts'
-import type { Connection, Queue, QueueSettings } from '../../src/clients/queue-library/types.ts'
+import { connect, Reject } from '../../packages/dmq-queue/src/index.ts'
+import type { Connection, Queue, QueueSettings } from '../../packages/dmq-queue/src/types.ts'
 import { runDmq } from '../harness/cli.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { CHANGES_BYTES_MAX } from '../../src/shared/protocol/rest/status-limits.ts'
+import { CHANGES_BYTES_MAX } from 'dmq-wire/rest/status-limits'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import { sampleOf, scrape } from '../harness/exposition-format.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'

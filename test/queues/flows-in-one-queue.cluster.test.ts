@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Change } from '../../src/shared/protocol/rest/job-change-schemas.ts'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { deliverWithinQueue } from '../../src/storage-node/jobs/flows/short-way.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'

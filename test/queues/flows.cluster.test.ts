@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/schedule-headers.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
 import { until } from '../harness/until.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { kindOfChange } from '../../src/shared/protocol/rest/change-kind.ts'
-import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { kindOfChange } from 'dmq-wire/rest/change-kind'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
 import type { Broker } from '../../src/storage-node/broker/broker.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
 import { isStillLeader } from '../../src/storage-node/jobs/store/leadership.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import { timeoutOf } from '../../src/shared/io/clock.ts'
-import type { Change } from '../../src/shared/protocol/rest/job-change-schemas.ts'
 import { Inbox } from '../../src/storage-node/jobs/flows/inbox.ts'
 import { KeyCapacity, WAIT_MS } from '../../src/storage-node/jobs/flows/key-capacity.ts'
 import { Staging } from '../../src/storage-node/jobs/flows/staging.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { isAtLimit } from '../../src/shared/protocol/rest/queue-counts.ts'
+import { isAtLimit } from 'dmq-wire/rest/queue-counts'
 import { droppedRowsIn } from '../../src/storage-node/jobs/store/changes/dropped-locks.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'

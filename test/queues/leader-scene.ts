@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Change } from '../../src/shared/protocol/rest/job-change-schemas.ts'
-import type { ReadAnswer, ReadBody } from '../../src/shared/protocol/rest/job-read-schemas.ts'
-import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
+import type { ReadAnswer, ReadBody } from 'dmq-wire/rest/job-read-schemas'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
 import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 

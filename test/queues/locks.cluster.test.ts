@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
-import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
 import { LetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
 import { settingsIn } from '../../src/storage-node/jobs/store/job-record.ts'
 import { until } from '../harness/until.ts'

@@ -1,11 +1,11 @@
 // A queue whose jobs a test moves by hand between the requests of a bulk change or of a list.
 
-import type { ChangedJobs, ChangeJobsBody } from '../../src/shared/protocol/rest/bulk-schemas.ts'
-import { type Change, changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
-import type { ChangeOf } from '../../src/shared/protocol/rest/job-change-schemas.ts'
-import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
-import type { JobPage } from '../../src/shared/protocol/rest/one-job-schemas.ts'
-import type { CreateQueueBody } from '../../src/shared/protocol/rest/queue-schemas.ts'
+import type { ChangedJobs, ChangeJobsBody } from 'dmq-wire/rest/bulk-schemas'
+import { type Change, changeAll } from 'dmq-wire/rest/client/change-all'
+import type { ChangeOf } from 'dmq-wire/rest/job-change-schemas'
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
+import type { JobPage } from 'dmq-wire/rest/one-job-schemas'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
 import { until } from '../harness/until.ts'
 import type { DeliveryScene } from './delivery-scene.ts'
 import { queueWithLeaderIn } from './leader-scene.ts'

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { listOldRecords } from '../../src/shared/protocol/peers/messages.ts'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
 import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { reservationOf, reservedUntil } from '../../src/storage-node/jobs/log/id-holders.ts'
 import { skipUnread } from '../../src/storage-node/jobs/subscription/operations.ts'

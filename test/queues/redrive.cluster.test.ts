@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { changeAll } from '../../src/shared/protocol/rest/client/change-all.ts'
+import { changeAll } from 'dmq-wire/rest/client/change-all'
 import { Cluster } from '../harness/cluster.ts'
 import { QueueScene } from './queue-scene.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { DELAY_MS_MAX } from '../../src/shared/base/due-time.ts'
+import { DELAY_MS_MAX } from 'dmq-wire/base/due-time'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
 import { type DeliveryScene, sharedScene } from './delivery-scene.ts'
 import { queueWithLeaderIn } from './leader-scene.ts'

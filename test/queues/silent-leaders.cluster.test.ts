@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { ask } from '../harness/http.ts'
 import { sharedScene } from './delivery-scene.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
+import { redriveAll } from 'dmq-wire/rest/queue-counts'
 import { until } from '../harness/until.ts'
 import { sharedScene } from './delivery-scene.ts'
 

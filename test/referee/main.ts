@@ -1,6 +1,6 @@
 // npm run referee: sends the same requests to Apache Kafka and to DMQ, and compares the answers. See docs/internals/referee.md.
 import { parseArgs } from 'node:util'
-import { counted } from '../../src/shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { CASES, CASES_WITH_RIGHTS } from './cases/all.ts'
 import { compare, differencesText } from './compare.ts'
 import { keepAnswers, keptAnswers } from './kept-answers.ts'

@@ -1,4 +1,4 @@
-import type { Operation, ResourceType } from '../../src/shared/security/acl.ts'
+import type { Operation, ResourceType } from 'dmq-wire/security/acl'
 
 /** An operation on all resources of a type. */
 export type Right = `${ResourceType}.${Operation}`

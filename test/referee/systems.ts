@@ -6,7 +6,7 @@ import {
   PERMISSIONS,
   RESOURCE_TYPES,
   type ResourceType,
-} from '../../src/shared/security/acl.ts'
+} from 'dmq-wire/security/acl'
 import { Gate } from '../../src/testing/gate.ts'
 import { PATIENCE_MS, until } from '../../src/testing/until.ts'
 import { startScratchKafka } from '../harness/apache-kafka/scratch-kafka.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { dirname, join } from 'node:path'
-import * as present from '../../src/clients/queue-library/index.ts'
+import * as present from '../../packages/dmq-queue/src/index.ts'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'

@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
+import { ERRORS } from 'dmq-wire/base/errors'
 import { createProgram } from '../../src/program.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
-import { ERRORS } from '../../src/shared/base/errors.ts'
 import { LOG_EVENTS } from '../../src/shared/base/log-events.ts'
 import type { Fields } from '../../src/shared/protocol/kafka/fields.ts'
 import { WireWriter } from '../../src/shared/protocol/kafka/wire-writer.ts'
@@ -35,9 +35,9 @@ export async function surface(): Promise<string[]> {
     ...labels.map(label => `metric ${name} ${label}=`),
   ])
   const libraries = [
-    ...library('testing', 'testing', ['index', 'global', 'types']),
-    ...library('queue', 'clients/queue-library', ['index', 'types']),
-    ...library('bullmq', 'clients/bullmq-backend', ['index', 'types']),
+    ...library('testing', 'src/testing', ['index', 'global', 'types']),
+    ...library('queue', 'packages/dmq-queue/src', ['index', 'types']),
+    ...library('bullmq', 'packages/dmq-bullmq/src', ['index', 'types']),
     ...Object.keys(
       JSON.parse(readFileSync(join(root, 'packages/dmq-bullmq/package.json'), 'utf8')).exports,
     ).map(path => `bullmq exports ${path}`),
@@ -146,10 +146,7 @@ function commandsOf(command: Command, name = 'dmq'): string[] {
 /** Returns the exports of `dmq/testing`, `dmq-queue` or `dmq-bullmq`, and the members of its types. */
 function library(entry: string, room: string, files: readonly string[]): string[] {
   return files.flatMap(file => {
-    const source = readFileSync(join(root, 'src', room, `${file}.ts`), 'utf8').replaceAll(
-      /\/\*[\s\S]*?\*\//g,
-      '',
-    )
+    const source = readFileSync(join(root, room, `${file}.ts`), 'utf8').replaceAll(/\/\*[\s\S]*?\*\//g, '')
     return source.split(/^(?=export )/m).flatMap(part => {
       const [, name] = /^export (?:async function|function|type|interface|const) (\w+)/.exec(part) ?? []
       const [, listed] = /^export (?:type )?\{([^}]*)\}/.exec(part) ?? []

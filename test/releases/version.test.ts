@@ -10,7 +10,7 @@ test('the lock file, the chart, the changelog, the manual and the examples have 
   const places: [string, RegExp][] = [
     ['package-lock.json', /"name": "dmq",\s+"version": "(.*)"/g],
     ['packages/dmq-queue/package.json', /"version": "(.*)"/g],
-    ['packages/dmq-bullmq/package.json', /"version": "(.*)"/g],
+    ['packages/dmq-bullmq/package.json', /"(?:version|dmq-queue)": "(.*)"/g],
     ['deploy/helm/dmq/Chart.yaml', /^(?:version|appVersion): (.*)/gm],
     ['CHANGELOG.md', /(?<!\n## [\s\S]*)\n## (.*)/g],
     ...globSync(['README.md', '{docs,packages}/**/*.md', 'examples/*/package.json'], {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import { settingsRight } from '../../src/shared/protocol/rest/subject-rights.ts'
-import { onCluster, onTopic } from '../../src/shared/security/acl.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { until } from '../harness/until.ts'
 import { framed, order, registriesOf, registryAt } from './registry-client.ts'

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { runCommand } from '../harness/cli.ts'
 import { Cluster } from '../harness/cluster.ts'
 import { CLUSTER_KEY } from '../harness/program.ts'

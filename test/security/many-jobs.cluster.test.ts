@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { Reject } from '../../src/clients/queue-library/index.ts'
+import { Reject } from '../../packages/dmq-queue/src/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'

@@ -1,5 +1,15 @@
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { root } from '../harness/program.ts'
@@ -25,7 +35,15 @@ import type { RunResult } from './run.ts'
  * --help tells the rest.
  */
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
-const COPIED = ['src', 'test/simulator', 'test/laws', 'test/harness', 'package.json', 'tsconfig.json']
+const COPIED = [
+  'src',
+  'packages',
+  'test/simulator',
+  'test/laws',
+  'test/harness',
+  'package.json',
+  'tsconfig.json',
+]
 const COPIED_FOR_TESTS = [...COPIED, 'test', 'scripts', 'bin']
 /** The files of tests that have passed without a bug. Several bugs may name one. */
 const passing = new Set<string>()
@@ -80,7 +98,12 @@ function copy(folder: string, names: readonly string[]): void {
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     cpSync(join(root, name), join(folder, name), { recursive: true })
   }
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  // A workspace must be the copy's own, or a bug in it would not run.
+  mkdirSync(join(folder, 'node_modules'))
+  for (const name of readdirSync(join(root, 'node_modules'))) {
+    const own = join(folder, 'packages', name)
+    symlinkSync(existsSync(own) ? own : join(root, 'node_modules', name), join(folder, 'node_modules', name))
+  }
 }
 
 /** Runs `work` while the copy has the bug. */

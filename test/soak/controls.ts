@@ -1,13 +1,7 @@
 // A queue with limits, on which unique and repeating jobs run, and single jobs are retried and removed.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import {
-  type Connection,
-  type Job,
-  type Queue,
-  Reject,
-  Retry,
-} from '../../src/clients/queue-library/index.ts'
+import { type Connection, type Job, type Queue, Reject, Retry } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
 
 const LIMITS = { perSecond: 50, burst: 10, running: 3 }

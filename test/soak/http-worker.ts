@@ -1,10 +1,10 @@
 // A worker with dmq/queue, as a process. Arguments: the file for its history, and the URLs of the storage nodes.
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { connect, Reject } from '../../src/clients/queue-library/index.ts'
-import { Transport } from '../../src/clients/queue-library/transport.ts'
-import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/schedule-headers.ts'
-import type { ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
+import { connect, Reject } from '../../packages/dmq-queue/src/index.ts'
+import { Transport } from '../../packages/dmq-queue/src/transport.ts'
 import { tlsIn } from './crew.ts'
 import { type JobEvent, LOCK_MS, note, outcomeOf, QUEUE, timeOf } from './job-history.ts'
 

@@ -1,7 +1,7 @@
 // A queue whose senders wait for their results, and whose events are followed.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Connection, Job, JobEvent, Queue } from '../../src/clients/queue-library/index.ts'
+import type { Connection, Job, JobEvent, Queue } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
 
 const ROUND = { jobs: 20, ms: 200 }

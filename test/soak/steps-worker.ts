@@ -1,7 +1,7 @@
 // A worker process of `long/steps.ts`. It writes down what it does in a file that outlasts its kill.
 
 import { appendFileSync } from 'node:fs'
-import { connect } from '../../src/clients/queue-library/index.ts'
+import { connect } from '../../packages/dmq-queue/src/index.ts'
 
 const [urls, file] = process.argv.slice(2) as [string, string]
 const note = (what: string, number: number): void => appendFileSync(file, `${what} ${number}\n`)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { Kafka } from 'kafkajs'
-import { type Connection, connect } from '../../src/clients/queue-library/index.ts'
+import { type Connection, connect } from '../../packages/dmq-queue/src/index.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import type { Upload } from '../harness/avro-events.ts'
 import { clientOf, patientClient } from '../harness/kafka/kafkajs.ts'

@@ -1,6 +1,6 @@
 import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { Semaphore } from '../../src/shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { type AsyncDisk, type AsyncFile, inOnePiece } from '../../src/shared/io/async-disk.ts'
 import { nodeAsyncDisk } from '../../src/shared/io/node-async-disk.ts'
 

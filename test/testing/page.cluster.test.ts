@@ -35,7 +35,7 @@ test('the other examples of the page run', async () => {
   writeFileSync(
     file,
     `import { after, before, beforeEach, describe, test } from 'node:test'
-     import { connect } from '${new URL('../../src/clients/queue-library/index.ts', import.meta.url)}'
+     import { connect } from '${new URL('../../packages/dmq-queue/src/index.ts', import.meta.url)}'
      import { startCluster } from '${new URL('../../src/testing/index.ts', import.meta.url)}'
      ${steps.map(code => `describe('', () => {\n${code}\ntest('last', () => {})\n})`).join('\n')}`,
   )

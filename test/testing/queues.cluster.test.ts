@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, beforeEach, test } from 'node:test'
-import { type Connection, connect, type Queue } from '../../src/clients/queue-library/index.ts'
+import { type Connection, connect, type Queue } from '../../packages/dmq-queue/src/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'

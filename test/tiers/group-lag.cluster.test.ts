@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { READY_MAX } from '../../src/shared/protocol/rest/job-limits.ts'
+import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import { patientClient } from '../harness/kafka/kafkajs.ts'
 import { allEvicted, EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { connect, type Queue, Reject } from '../../packages/dmq-queue/src/index.ts'
 import { storedStatus } from '../harness/statuses.ts'
 import { until } from '../harness/until.ts'
 import { PATIENTLY, QUIETLY } from '../queue-client/scene.ts'

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type * as library from '../../../src/clients/queue-library/index.ts'
+import type * as library from '../../../packages/dmq-queue/src/index.ts'
 import { PAYLOAD } from '../queues/jobs.ts'
 
 const [checkout, urls] = process.argv.slice(2) as [string, string]

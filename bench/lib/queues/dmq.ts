@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { type Connection, connect, type Queue } from '../../../src/clients/queue-library/index.ts'
-import type { CreateQueueBody } from '../../../src/shared/protocol/rest/queue-schemas.ts'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
+import { type Connection, connect, type Queue } from '../../../packages/dmq-queue/src/index.ts'
 import type { NodeProcess } from '../../../test/harness/node-process.ts'
 import { freePorts } from '../../../test/harness/ports.ts'
 import { root } from '../../../test/harness/program.ts'

@@ -1,4 +1,4 @@
-import { WaitFor } from '../../../src/clients/queue-library/index.ts'
+import { WaitFor } from '../../../packages/dmq-queue/src/index.ts'
 import { inParallel } from '../../../src/shared/base/in-parallel.ts'
 import type { Figures } from '../rows.ts'
 import type { DmqQueue } from './dmq.ts'

@@ -1,8 +1,8 @@
 // What only DMQ is asked: whether history, schedules and failures cost it anything.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import type { SendOptions } from '../../../src/clients/queue-library/index.ts'
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { SendOptions } from '../../../packages/dmq-queue/src/index.ts'
 import { numberIn } from '../../../test/harness/proc.ts'
 import type { ServerProcess } from '../../../test/harness/server-process.ts'
 import { untilSteadily, within } from '../../../test/harness/until.ts'

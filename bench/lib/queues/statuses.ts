@@ -1,4 +1,4 @@
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import type { Figures } from '../rows.ts'
 import type { DmqQueue, DmqQueues } from './dmq.ts'
 import { inBulks, residentMiB } from './own-rows.ts'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
-import type { Connection } from '../../../src/clients/queue-library/index.ts'
+import type { Connection } from '../../../packages/dmq-queue/src/index.ts'
 import type { NodeProcess } from '../../../test/harness/node-process.ts'
 import { DmqQueues } from '../queues/dmq.ts'
 import { AS_TODAY } from '../releases.ts'

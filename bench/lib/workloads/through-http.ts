@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
+import type { Taken } from 'dmq-wire/rest/take-schemas'
 import { request } from 'undici'
-import type { Taken } from '../../../src/shared/protocol/rest/take-schemas.ts'
 import type { Cluster } from './cluster.ts'
 import type { Handler, NewJob, System, WorkQueue } from './system.ts'
 

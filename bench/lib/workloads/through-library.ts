@@ -1,4 +1,4 @@
-import type { NewJob as LibraryJob } from '../../../src/clients/queue-library/index.ts'
+import type { NewJob as LibraryJob } from '../../../packages/dmq-queue/src/index.ts'
 import type { Cluster } from './cluster.ts'
 import type { NewJob, System, WorkQueue } from './system.ts'
 

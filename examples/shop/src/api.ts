@@ -31,7 +31,9 @@ export async function runApi(signal: AbortSignal): Promise<void> {
   app.addHook('onRoute', route => {
     const { handler, method, url } = route
     route.handler = (request, reply) =>
-      inSpan(`${method} ${url}`, SpanKind.SERVER, request.headers, () => handler.call(app, request, reply))
+      inSpan(`${method} ${url}`, { kind: SpanKind.SERVER }, request.headers, () =>
+        handler.call(app, request, reply),
+      )
   })
 
   // The client chooses the id, so it can repeat a request whose response was lost.

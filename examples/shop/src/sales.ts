@@ -2,13 +2,12 @@
 
 import { addAbortSignal, type Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
-import { SpanKind } from '@opentelemetry/api'
 import { Consumer, stringDeserializers } from '@platformatic/kafka'
 import { config } from './config.ts'
 import { database } from './database.ts'
 import type { Order } from './orders.ts'
 import { TOPIC } from './queues.ts'
-import { inSpan } from './tracing.ts'
+import { inProcessSpan } from './tracing.ts'
 
 type Sale = Pick<Order, 'id' | 'cents' | 'status' | 'version'>
 
@@ -52,7 +51,7 @@ async function consume(
     // No retry would change such a record, and it would hold up all that follow.
     if (sale === null)
       console.error(`sales: skips offset ${offset} of ${topic}-${partition}, which is no order`)
-    else await inSpan('process sales', SpanKind.CONSUMER, headers, () => record(sale))
+    else await inProcessSpan('kafka', topic, headers, () => record(sale))
     // Not `message.commit()`: it hangs if the stream ends during a rebalance.
     await consumer.commit({ offsets: [{ topic, partition, offset: offset + 1n, leaderEpoch }] })
   }

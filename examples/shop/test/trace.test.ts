@@ -38,7 +38,7 @@ test('one trace leads from the request through the outbox and the topic to the l
   const shipment = `${request} > process shipments`
   const causedBy = (change: string) => [
     change,
-    `${change} > process sales`,
+    `${change} > process orders`,
     `${change} > process mails`,
     `${change} > process webhooks`,
   ]

@@ -1,4 +1,4 @@
-import type { AnswerOf } from '../../shared/protocol/rest/route.ts'
+import type { AnswerOf } from 'dmq-wire/rest/route'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Session } from './session.ts'
 

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { amountIn, type Measure, unitsText } from '../../shared/base/units.ts'
+import { amountIn, type Measure, unitsText } from 'dmq-wire/base/units'
 
 /** Timers fire at once if they are set for longer. */
 const TIMER_MS_MAX = 2 ** 31 - 1

@@ -1,8 +1,8 @@
-import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
+import { isUntrusted, networkErrorText, speaksNoTls } from 'dmq-wire/base/network-errors'
+import type { Transport } from 'dmq-wire/rest/client/call'
+import type { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { nodeClock } from '../../shared/io/node-clock.ts'
-import type { Transport } from '../../shared/protocol/rest/client/call.ts'
 import { RestClient } from '../../shared/protocol/rest/client/client.ts'
-import type { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import { inOurWords } from './remedies.ts'
 
 const ANSWER_MS_MIN = 5_000

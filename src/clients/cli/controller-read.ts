@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RestRequest } from 'dmq-wire/rest/request'
+import { requestOf } from 'dmq-wire/rest/request'
+import type { AnswerOf, Route } from 'dmq-wire/rest/route'
 import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
-import type { RestRequest } from '../../shared/protocol/rest/request.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { Session } from './session.ts'
 

@@ -1,8 +1,8 @@
 import { CommanderError } from 'commander'
-import { isExplained, messageOf } from '../../shared/base/errors.ts'
-import { printableLines } from '../../shared/base/printable.ts'
-import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
-import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
+import { isExplained, messageOf } from 'dmq-wire/base/errors'
+import { printableLines } from 'dmq-wire/base/printable'
+import type { ErrorView } from 'dmq-wire/rest/client/request-failed'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 
 const IF_UNREACHABLE = 'See whether DMQ runs there, or name the REST address of a metadata node with -b'
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { ClusterKey } from '../../shared/io/cluster-key.ts'
-import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import { clusterKeyFor } from './login/credentials.ts'
 import type { Session } from './session.ts'
 import { clusterOptions, isTyped } from './session.ts'

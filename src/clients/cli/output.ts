@@ -1,4 +1,4 @@
-import { printableLines } from '../../shared/base/printable.ts'
+import { printableLines } from 'dmq-wire/base/printable'
 
 /** Prints text for people. Whatever it holds, it does nothing to a terminal. */
 export function printText(text: string, stream: NodeJS.WriteStream = process.stdout): void {

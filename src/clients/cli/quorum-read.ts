@@ -1,9 +1,9 @@
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import { requestOf } from 'dmq-wire/rest/request'
 import { type ClusterKey, proverOf } from '../../shared/io/cluster-key.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import type { RestClient } from '../../shared/protocol/rest/client/client.ts'
-import { RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import type { QuorumView } from '../../shared/protocol/rest/raft-schemas.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { askController } from './controller-read.ts'
 

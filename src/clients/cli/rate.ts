@@ -1,4 +1,4 @@
-import { counted } from '../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 
 const TELL_MS = 1_000
 const ERASE = '\r\u001b[K'

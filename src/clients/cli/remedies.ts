@@ -1,5 +1,5 @@
-import { commandLine } from '../../shared/base/command-line.ts'
-import type { ErrorView } from '../../shared/protocol/rest/client/request-failed.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import type { ErrorView } from 'dmq-wire/rest/client/request-failed'
 
 type Remedy = (details: Readonly<Record<string, unknown>>) => string
 

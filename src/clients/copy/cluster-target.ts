@@ -1,8 +1,12 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { isUntrusted, networkErrorText, speaksNoTls } from 'dmq-wire/base/network-errors'
+import { httpUrl } from 'dmq-wire/base/node-address'
+import { asFailure, type RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import type { PartsArgument } from 'dmq-wire/rest/request'
+import { requestOf } from 'dmq-wire/rest/request'
+import type { AnswerOf, Route } from 'dmq-wire/rest/route'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
-import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
-import { httpUrl } from '../../shared/base/node-address.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
 import { OF_BULLMQ } from '../../shared/metadata/share-config.ts'
@@ -10,7 +14,6 @@ import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { replicasMax } from '../../shared/metadata/topic-defaults.ts'
 import { RestClient } from '../../shared/protocol/rest/client/client.ts'
-import { asFailure, type RequestFailed } from '../../shared/protocol/rest/client/request-failed.ts'
 import {
   type CopiedGroup,
   type CopiedShare,
@@ -18,9 +21,6 @@ import {
   type Piece,
   piecesBytes,
 } from '../../shared/protocol/rest/copy-schemas.ts'
-import type { PartsArgument } from '../../shared/protocol/rest/request.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type {
   Appended,

@@ -1,6 +1,6 @@
 // The cut-over. It is judged by the result: the ends of the target's logs against the source's, and the groups that the
 // target shows against those that the source shows.
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import type { CopiedGroup } from '../../shared/protocol/rest/copy-schemas.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { queueOfRedrive } from '../../shared/metadata/share-config.ts'
 import type { CopiedGroup } from '../../shared/protocol/rest/copy-schemas.ts'
 import { GroupsIncomplete, type GroupsLeft, type Source, type SourceGroup, type Target } from './ends.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { Loan } from '../../shared/base/memory-pool.ts'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'

@@ -1,4 +1,4 @@
-import { isExplained, messageOf } from '../../shared/base/errors.ts'
+import { isExplained, messageOf } from 'dmq-wire/base/errors'
 import { Later, LockLost, Patience, type Timing } from './patience.ts'
 
 export type OutageOptions = Timing & {

@@ -1,4 +1,4 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { type Clock, sleep } from '../../shared/io/clock.ts'
 
 export const PAUSE_MS = 100

@@ -1,5 +1,5 @@
+import { timeText } from 'dmq-wire/base/time-text'
 import { inParallel } from '../../shared/base/in-parallel.ts'
-import { timeText } from '../../shared/base/time-text.ts'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'

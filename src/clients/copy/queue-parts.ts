@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { USUAL_LETTER_PREFIX } from '../../shared/base/schedule-name.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
 import { scheduleNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { QUEUE_TOPIC, RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
 import type { SourceTopic, TargetTopic, TopicFacts } from './ends.ts'

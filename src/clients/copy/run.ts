@@ -1,6 +1,6 @@
 // What `dmq copy` does between its command line and its output. The simulator runs the same.
 
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Copy } from './copy.ts'
 import { nameOf } from './ends.ts'
 import { finish } from './finish.ts'

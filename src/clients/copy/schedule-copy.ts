@@ -1,4 +1,4 @@
-import { commandLine } from '../../shared/base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
 import { sleep } from '../../shared/io/clock.ts'
 import { isOutputOf } from '../../shared/metadata/queue-outputs.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'

@@ -1,5 +1,5 @@
-import { counted } from '../../shared/base/counted.ts'
-import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import { isOldQueue } from '../../shared/metadata/old-queues.ts'
 import { DIRECT, MIGRATES } from '../../shared/metadata/share-config.ts'
 import type { CopiedShare } from '../../shared/protocol/rest/copy-schemas.ts'

@@ -1,8 +1,8 @@
+import { FatalError } from 'dmq-wire/base/errors'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { timeText } from 'dmq-wire/base/time-text'
 import { durationText } from '../../shared/base/duration.ts'
-import { FatalError } from '../../shared/base/errors.ts'
-import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { sizeText } from '../../shared/base/size-text.ts'
-import { timeText } from '../../shared/base/time-text.ts'
 import { MIN_INSYNC } from '../../shared/metadata/min-isr.ts'
 import {
   COPY_OF,

@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import { assert } from '../../shared/base/assert.ts'
-import { DmqError } from '../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import { type Entry, isInternal, sizeOf } from '../raft/entry.ts'
 import type { Input, MemberChange } from '../raft/input.ts'

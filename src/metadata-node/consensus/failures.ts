@@ -1,4 +1,4 @@
-import { DmqError, FatalError, messageOf } from '../../shared/base/errors.ts'
+import { DmqError, FatalError, messageOf } from 'dmq-wire/base/errors'
 
 /** The content of the disk is no longer certain: no message that rests on it may be sent, and nothing is tried again. */
 export function writeFailed(error: unknown): FatalError {

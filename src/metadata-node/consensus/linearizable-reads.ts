@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { ReadIndexResult } from '../raft/output.ts'
 

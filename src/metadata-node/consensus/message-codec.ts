@@ -1,6 +1,6 @@
+import { messageOf } from 'dmq-wire/base/errors'
 import { unreachable } from '../../shared/base/assert.ts'
 import { ByteReader, ByteWriter, MalformedBytes } from '../../shared/base/bytes.ts'
-import { messageOf } from '../../shared/base/errors.ts'
 import { CHANGE_MEMBERS, type Entry, type EntryId, FOUND_CLUSTER } from '../raft/entry.ts'
 import type { Envelope, Message } from '../raft/message.ts'
 import type { SnapshotId } from '../raft/snapshot.ts'

@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../shared/base/bounded-map.ts'
-import { addressOf, hostPort, httpUrl } from '../../shared/base/node-address.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
+import { addressOf, hostPort, httpUrl } from 'dmq-wire/base/node-address'
 import type { Strangers } from '../../shared/base/strangers.ts'
 import type { Network, PeerProcess, Target } from '../../shared/io/network.ts'
 import { isCopy, type Peers } from './peers.ts'

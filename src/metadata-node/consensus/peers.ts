@@ -1,4 +1,4 @@
-import { backoffMs } from '../../shared/base/backoff.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Connection, Network, PeerProcess, Target } from '../../shared/io/network.ts'
 import type { Envelope } from '../raft/message.ts'

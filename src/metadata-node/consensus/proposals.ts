@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { Histogram, LATENCY_BOUNDS_MS } from '../../shared/base/histogram.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { ProposalResult } from '../raft/output.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { BEFORE_FIRST, BLANK_HARD_STATE, type Entry, type EntryId, sizeOf } from '../raft/entry.ts'
 import type { TermRun } from '../raft/log-view.ts'
 import type { Restored } from '../raft/options.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { EntryId } from '../raft/entry.ts'
 import type { Snapshot } from '../raft/snapshot.ts'
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../raft/voters.ts'

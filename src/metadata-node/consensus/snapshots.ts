@@ -1,5 +1,5 @@
+import { messageOf } from 'dmq-wire/base/errors'
 import { assert } from '../../shared/base/assert.ts'
-import { messageOf } from '../../shared/base/errors.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import { isShortage } from '../../shared/io/descriptors.ts'
 import type { EntryId } from '../raft/entry.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { ClusterKey } from '../../shared/io/cluster-key.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import type { Broker } from '../../shared/metadata/broker.ts'
 import { type NamedPartition, rowOf } from '../../shared/metadata/commands/named-partition.ts'
 import type { IsrChange, IsrRemoval } from '../../shared/metadata/commands/update-isr.ts'

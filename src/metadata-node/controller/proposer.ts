@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Clock } from '../../shared/io/clock.ts'
 import { beforeItsLevel, type Command, encodeCommand } from '../../shared/metadata/command.ts'
 import type { Plan } from '../../shared/metadata/decision.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { isRegistryTopic, SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { OWNS_SCHEMAS } from '../../shared/metadata/topic-config.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { checkConfig } from '../../shared/metadata/commands/update-topic-config.ts'
 import { levelOf } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'

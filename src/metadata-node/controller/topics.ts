@@ -1,5 +1,5 @@
-import { counted } from '../../shared/base/counted.ts'
-import { DmqError } from '../../shared/base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { Random } from '../../shared/io/random.ts'
 import { PARTITIONS_PER_REQUEST_MAX } from '../../shared/metadata/commands/create-topic.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Change } from '../../shared/metadata/change.ts'
 import { configChangesText } from '../../shared/metadata/cluster-config.ts'
 import type { Command } from '../../shared/metadata/command.ts'

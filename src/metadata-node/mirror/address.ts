@@ -1,7 +1,7 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { withHome } from 'dmq-wire/io/text-file'
 import type { Credentials, PostgresAddress } from '../../shared/io/postgres-url.ts'
 import { isPostgresUrl, postgresAddress } from '../../shared/io/postgres-url.ts'
-import { withHome } from '../../shared/io/text-file.ts'
 
 /** Address of the mirror. `shown` is for people, and has no password. */
 export type MirrorAddress =

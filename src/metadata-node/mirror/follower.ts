@@ -1,5 +1,5 @@
-import { backoffMs } from '../../shared/base/backoff.ts'
-import { messageOf } from '../../shared/base/errors.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { MirrorAddress } from './address.ts'
 import { type MirrorSource, nextBatch, type Position } from './batch.ts'

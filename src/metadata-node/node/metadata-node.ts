@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Strangers } from '../../shared/base/strangers.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Disk } from '../../shared/io/disk.ts'

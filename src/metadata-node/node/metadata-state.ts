@@ -1,4 +1,4 @@
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { Clock } from '../../shared/io/clock.ts'
 import { type Affected, affectedBy } from '../../shared/metadata/affected.ts'
 import type { Change } from '../../shared/metadata/change.ts'

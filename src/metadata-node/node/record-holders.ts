@@ -1,7 +1,7 @@
+import { callNode } from 'dmq-wire/rest/client/call'
 import type { Sender } from '../../shared/base/strangers.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { HttpSender } from '../../shared/io/http-client.ts'
-import { callNode } from '../../shared/protocol/rest/client/call.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 
 export type RecordHolder = { readonly brokerId: number; readonly clusterId: string }

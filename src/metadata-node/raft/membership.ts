@@ -1,4 +1,4 @@
-import { counted } from '../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Core } from './core.ts'
 import { CHANGE_MEMBERS, type Entry, type NodeId } from './entry.ts'
 import type { MemberChange } from './input.ts'

@@ -1,4 +1,4 @@
-import { DmqError, remedied } from '../../shared/base/errors.ts'
+import { DmqError, remedied } from 'dmq-wire/base/errors'
 import { Answer } from '../../shared/http/answer.ts'
 import type { Random } from '../../shared/io/random.ts'
 import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'

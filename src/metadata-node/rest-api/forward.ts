@@ -1,6 +1,6 @@
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
+import { neverSent } from 'dmq-wire/base/network-errors'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { DmqError, messageOf } from '../../shared/base/errors.ts'
-import { neverSent } from '../../shared/base/network-errors.ts'
 import type { Context } from './context.ts'
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED } from './write.ts'
 

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util'
-import { printable } from '../../shared/base/printable.ts'
+import { printable } from 'dmq-wire/base/printable'
 
 type Style = Parameters<typeof styleText>[0]
 type Line = { time: number; level: number; node: string; event: string; msg: string }

@@ -1,7 +1,7 @@
+import { counted } from 'dmq-wire/base/counted'
+import { printableLines } from 'dmq-wire/base/printable'
 import { pino } from 'pino'
-import { counted } from '../../shared/base/counted.ts'
 import type { LogEvent } from '../../shared/base/log-events.ts'
-import { printableLines } from '../../shared/base/printable.ts'
 import { readableLine } from './log-line.ts'
 import { LogOutput } from './log-output.ts'
 

@@ -1,5 +1,5 @@
 import { join, relative, resolve, sep } from 'node:path'
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { readIdentity } from '../identity.ts'
 import { STORAGE_IDS } from './place.ts'

@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { MEMORY_BYTES_MIN } from '../storage/memory-budgets.ts'
 
 const MIB = 1024 * 1024

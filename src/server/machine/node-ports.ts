@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { addressOf, hostPort } from '../../shared/base/node-address.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { addressOf, hostPort } from 'dmq-wire/base/node-address'
 import { KAFKA_LISTENER } from '../../storage-node/broker/listener.ts'
 import type { Options } from '../options/options.ts'
 import type { Place } from './place.ts'

@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { hostFault, plainHost } from '../../shared/base/node-address.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { hostFault, plainHost } from 'dmq-wire/base/node-address'
 import { isIpAddress } from '../../shared/io/ip-address.ts'
 
 /** The place of a server in its cluster. */

@@ -1,6 +1,6 @@
 import { get } from 'node:http'
 import { json } from 'node:stream/consumers'
-import type { NodeAddress } from '../../shared/base/node-address.ts'
+import type { NodeAddress } from 'dmq-wire/base/node-address'
 
 export type Probed = NodeAddress & {
   /** Such as `storage node 101`. */

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { parseServices, readServices } from '../../shared/io/services.ts'
 import { type LastNodes, readLastNodes, writeLastNodes } from './last-nodes.ts'

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
-import { hostPort, type NodeAddress } from '../../shared/base/node-address.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
+import { hostPort, type NodeAddress } from 'dmq-wire/base/node-address'
 import { HTTP_SOCKETS, listenAtAll } from '../../shared/io/listen.ts'
 import { type Probed, probe } from './probe.ts'
 

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
-import { counted } from '../../shared/base/counted.ts'
-import { FatalError } from '../../shared/base/errors.ts'
-import { withHome } from '../../shared/io/text-file.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { FatalError } from 'dmq-wire/base/errors'
+import { withHome } from 'dmq-wire/io/text-file'
 import { checkedNodeCount, storageIdOf } from './place.ts'
 import type { ServerFlags } from './server-command.ts'
 

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { FatalError } from 'dmq-wire/base/errors'
+import { withHome } from 'dmq-wire/io/text-file'
 import { rowCodec } from '../../metadata-node/consensus/entry-codec.ts'
 import type { Log } from '../../metadata-node/raft-log/raft-log.ts'
 import { SqlLog } from '../../metadata-node/raft-log/sql/sql-log.ts'
-import { FatalError } from '../../shared/base/errors.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
-import { withHome } from '../../shared/io/text-file.ts'
 
 /**
  * Returns a function that opens the log in a database; null: the log is in segments. `store`: the option `log.store`. A path in it begins at the data

@@ -1,6 +1,6 @@
+import { httpUrl } from 'dmq-wire/base/node-address'
 import type { MetadataNode } from '../../metadata-node/node/metadata-node.ts'
 import { membersOf } from '../../metadata-node/raft/voters.ts'
-import { httpUrl } from '../../shared/base/node-address.ts'
 import type { Service } from '../../shared/io/services.ts'
 
 /** REST addresses of the metadata nodes: from the configuration file, from the nodes themselves, or from the log. */

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
+import { withoutScheme } from 'dmq-wire/base/node-address'
 import type { ConsensusEvents, Leadership } from '../../metadata-node/consensus/consensus.ts'
 import type { ControllerEvents } from '../../metadata-node/controller/events.ts'
 import type { MetadataNodeEvents } from '../../metadata-node/node/metadata-node.ts'
 import type { Refusal } from '../../metadata-node/raft/output.ts'
 import type { Voter } from '../../metadata-node/raft/voters.ts'
 import { durationText } from '../../shared/base/duration.ts'
-import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Log } from '../log/logger.ts'
 import { isMember, removedText } from './readiness.ts'
 

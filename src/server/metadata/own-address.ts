@@ -1,5 +1,5 @@
-import { counted } from '../../shared/base/counted.ts'
-import { withoutScheme } from '../../shared/base/node-address.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { withoutScheme } from 'dmq-wire/base/node-address'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Log } from '../log/logger.ts'
 

@@ -1,8 +1,8 @@
+import { counted } from 'dmq-wire/base/counted'
 import type { Consensus } from '../../metadata-node/consensus/consensus.ts'
 import type { RecordHolder } from '../../metadata-node/node/record-holders.ts'
 import type { Status } from '../../metadata-node/raft/status.ts'
 import { type Configuration, membersOf } from '../../metadata-node/raft/voters.ts'
-import { counted } from '../../shared/base/counted.ts'
 import type { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
 import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
 

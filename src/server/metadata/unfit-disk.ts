@@ -1,5 +1,5 @@
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Refusal } from '../../metadata-node/raft/output.ts'
-import { FatalError } from '../../shared/base/errors.ts'
 import { LeftBehind } from '../process.ts'
 
 /** The cluster has gone on without this data directory. An empty one can take its place. */

@@ -1,4 +1,4 @@
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { Disk } from '../../shared/io/disk.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { readCopy } from '../../storage-node/node/copy/copy-file.ts'

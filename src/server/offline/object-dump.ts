@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Disk, DiskFile } from '../../shared/io/disk.ts'
 import { batchBytes } from '../../shared/protocol/kafka/record-batch.ts'
 import {

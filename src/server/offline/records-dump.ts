@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { AsyncDisk } from '../../shared/io/async-disk.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Mode } from '../../shared/security/mode.ts'
 import { isOpen, modeText } from '../../shared/security/mode.ts'
 import type { Divergence } from './divergence.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Log } from '../../metadata-node/raft-log/raft-log.ts'
 import { SegmentedLog } from '../../metadata-node/raft-log/segmented-log.ts'
-import { FatalError } from '../../shared/base/errors.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'
 import type { Identity } from '../identity.ts'

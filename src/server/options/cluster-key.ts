@@ -1,5 +1,5 @@
-import { counted } from '../../shared/base/counted.ts'
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { ClusterKey } from '../../shared/io/cluster-key.ts'
 import { LOCAL_KEY_FILE, readClusterKey } from '../../shared/io/cluster-key-file.ts'
 import type { Log } from '../log/logger.ts'

@@ -1,4 +1,4 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { OPTIONS, type OptionSpec } from './options.ts'
 import { readYaml, type YamlEntry } from './yaml-file.ts'
 

@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { amountIn, measureOf, unitsText } from '../../shared/base/units.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { amountIn, measureOf, unitsText } from 'dmq-wire/base/units'
 import type { OptionSpec } from './options.ts'
 
 /** A value as it was given. `line`: in a file. `source`: how it is written there, where YAML has made a number or a boolean of it. */

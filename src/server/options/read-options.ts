@@ -1,4 +1,4 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { keyFileIn } from '../../shared/io/cluster-key-file.ts'
 import { optionsIn } from './file-options.ts'
 import { checkedOption, type Given } from './option-value.ts'

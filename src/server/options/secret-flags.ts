@@ -1,4 +1,4 @@
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { OptionSpec } from './options.ts'
 
 /** Finds a password before the host of a URL, and one among its parameters. */

@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module'
 import { extname } from 'node:path'
+import { FatalError, lineOf } from 'dmq-wire/base/errors'
+import { readTextFile } from 'dmq-wire/io/text-file'
 import type { YAMLMap } from 'yaml'
-import { FatalError, lineOf } from '../../shared/base/errors.ts'
-import { readTextFile } from '../../shared/io/text-file.ts'
 
 const require = createRequire(import.meta.url)
 

@@ -1,7 +1,7 @@
-import { messageOf } from '../../shared/base/errors.ts'
-import { timeText } from '../../shared/base/time-text.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import { timeText } from 'dmq-wire/base/time-text'
+import type { Certificates } from 'dmq-wire/io/tls/certificates'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
-import type { Certificates } from '../../shared/io/tls/certificates.ts'
 import type { Log } from '../log/logger.ts'
 
 const LOOK_MS = 2_000

@@ -1,8 +1,8 @@
 // What a node makes of its options for an issuer of tokens.
 
+import { FatalError, lineOf } from 'dmq-wire/base/errors'
+import { plainHost } from 'dmq-wire/base/node-address'
 import type { SingleSignOn } from '../../metadata-node/rest-api/security/single-sign-on.ts'
-import { FatalError, lineOf } from '../../shared/base/errors.ts'
-import { plainHost } from '../../shared/base/node-address.ts'
 import { isLoopback } from '../../shared/io/ip-address.ts'
 import type { VerifyBearer } from '../../shared/security/authenticator.ts'
 import { groupRolesIn } from '../../shared/security/group-roles.ts'

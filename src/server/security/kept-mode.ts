@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { FatalError } from 'dmq-wire/base/errors'
 import { Check } from 'typebox/value'
-import { FatalError } from '../../shared/base/errors.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { ModeView } from '../../shared/protocol/rest/security-schemas.ts'
 import type { Mode } from '../../shared/security/mode.ts'

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
+import type { NodeAddress } from 'dmq-wire/base/node-address'
+import type { Certificates } from 'dmq-wire/io/tls/certificates'
 import type { FastifyInstance } from 'fastify'
-import type { NodeAddress } from '../../shared/base/node-address.ts'
 import { listen } from '../../shared/http/app.ts'
 import type { OnClosing } from '../../shared/io/closing.ts'
 import { connectionsMax } from '../../shared/io/descriptors.ts'
-import type { Certificates } from '../../shared/io/tls/certificates.ts'
 import { TlsAcceptor } from '../../shared/io/tls/tls-acceptor.ts'
 import { type TlsChoice, tlsPolicy } from '../../shared/io/tls/tls-policy.ts'
 

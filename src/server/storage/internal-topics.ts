@@ -1,3 +1,4 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import { countHosts } from '../../shared/base/hosts.ts'
 import type { Service } from '../../shared/io/services.ts'
 import { SERVED_FROM, supports } from '../../shared/metadata/features.ts'
@@ -9,7 +10,6 @@ import {
 import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
 import { allowingOffline, topicDefaults } from '../../shared/metadata/topic-defaults.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import type { StorageNode } from '../../storage-node/node/storage-node.ts'

@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { hostFault, type NodeAddress, plainHost } from '../../shared/base/node-address.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { hostFault, type NodeAddress, plainHost } from 'dmq-wire/base/node-address'
 import type { Service } from '../../shared/io/services.ts'
 import { KAFKA_LISTENER } from '../../storage-node/broker/listener.ts'
 import type { Options } from '../options/options.ts'

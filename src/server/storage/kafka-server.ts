@@ -1,4 +1,4 @@
-import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { OnClosing } from '../../shared/io/closing.ts'
 import { connectionsMax } from '../../shared/io/descriptors.ts'
 import type { RequestServer } from '../../shared/io/request-server.ts'

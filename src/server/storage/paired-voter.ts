@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { addressOf } from '../../shared/base/node-address.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { addressOf } from 'dmq-wire/base/node-address'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { probe } from '../machine/probe.ts'
 

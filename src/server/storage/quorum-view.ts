@@ -1,8 +1,8 @@
+import { callNode } from 'dmq-wire/rest/client/call'
 import type { Clock } from '../../shared/io/clock.ts'
 import { type ClusterKey, proverOf } from '../../shared/io/cluster-key.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import type { Service } from '../../shared/io/services.ts'
-import { callNode } from '../../shared/protocol/rest/client/call.ts'
 import type { QuorumView } from '../../shared/protocol/rest/raft-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 

@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../shared/base/bounded-map.ts'
-import { counted } from '../../shared/base/counted.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
+import { counted } from 'dmq-wire/base/counted'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { OnRebalance } from '../../storage-node/coordinators/groups/group-members.ts'
 import type { Rebalance, RebalanceCause } from '../../storage-node/groups/rebalance.ts'

@@ -1,5 +1,5 @@
-import { FatalError } from '../../shared/base/errors.ts'
-import { namesLoopback } from '../../shared/base/loopback.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { namesLoopback } from 'dmq-wire/base/loopback'
 import type { Service } from '../../shared/io/services.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { FatalError } from '../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { LockFile } from '../../shared/io/lock-file.ts'
 import { nodeDisk, removeFile, removeTree } from '../../shared/io/node-disk.ts'
 import type { Service, Services } from '../../shared/io/services.ts'

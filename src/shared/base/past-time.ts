@@ -1,5 +1,5 @@
-import { delayIn } from './due-time.ts'
-import { timeIn } from './time-text.ts'
+import { delayIn } from 'dmq-wire/base/due-time'
+import { timeIn } from 'dmq-wire/base/time-text'
 
 export const PAST_TIMES = 'a time ago such as 7d or 2h, or a time with its zone such as 2026-12-24T18:00:00Z'
 

@@ -1,4 +1,4 @@
-import { FatalError } from './errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 
 /** Forms in which shells, Spring, Helm, Windows and manuals mark a value that is still to be filled in. */
 const PLACEHOLDER =

@@ -1,4 +1,4 @@
-import { withoutScheme } from './node-address.ts'
+import { withoutScheme } from 'dmq-wire/base/node-address'
 
 /** The process that sends a request to another node, as it names itself. It has proved the cluster key. */
 export type Sender = {

@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { DmqError } from '../base/errors.ts'
 import { byteStream, endWhenIdle } from '../io/byte-stream.ts'
 import type { Clock } from '../io/clock.ts'
 import { Answer, ByteParts, TextParts } from './answer.ts'

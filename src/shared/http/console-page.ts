@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import type { FastifyInstance } from 'fastify'
-import { DmqError } from '../base/errors.ts'
 
 export type PageFile = { readonly type: string; readonly bytes: Uint8Array; readonly gzipped: Uint8Array }
 /** Resolves with a file of the console; undefined: there is none of that name. */

@@ -1,8 +1,8 @@
+import { ERRORS } from 'dmq-wire/base/errors'
+import { HEAD_BYTES_MAX } from 'dmq-wire/rest/named-path'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { ERRORS } from '../base/errors.ts'
 import type { Closing, OnClosing } from '../io/closing.ts'
 import { beginsTls, TLS_AT_PLAIN_PORT } from '../io/closing.ts'
-import { HEAD_BYTES_MAX } from '../protocol/rest/named-path.ts'
 import { bodyOf, type Problem } from './problem.ts'
 
 type Socket = FastifyRequest['raw']['socket']

@@ -1,6 +1,6 @@
+import type { Schemas } from 'dmq-wire/rest/route'
 import fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } from 'fastify'
 import { nodeClock } from '../io/node-clock.ts'
-import type { Schemas } from '../protocol/rest/route.ts'
 import { ErrorBody } from '../protocol/rest/schemas.ts'
 import { type RouteReference, referenceOf } from '../protocol/rest/texts/route-reference.ts'
 import { docsPage } from './docs-page.ts'

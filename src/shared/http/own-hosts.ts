@@ -1,5 +1,5 @@
-import { namesLoopback } from '../base/loopback.ts'
-import { plainHost } from '../base/node-address.ts'
+import { namesLoopback } from 'dmq-wire/base/loopback'
+import { plainHost } from 'dmq-wire/base/node-address'
 import { isIpAddress } from '../io/ip-address.ts'
 
 /**

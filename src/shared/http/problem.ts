@@ -1,5 +1,5 @@
+import { DmqError, ERRORS, type ErrorCode } from 'dmq-wire/base/errors'
 import type { FastifyError } from 'fastify'
-import { DmqError, ERRORS, type ErrorCode } from '../base/errors.ts'
 
 export type Problem = {
   readonly code: ErrorCode

@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import type { FastifyInstance } from 'fastify'
-import { DmqError } from '../base/errors.ts'
 
 /** Parses the JSON bodies of this scope as usual, and keeps them as they came: to be proved, or passed on. */
 export function keepRawJson(scope: FastifyInstance): void {

@@ -1,4 +1,4 @@
-import { DmqError, type ErrorCode } from '../base/errors.ts'
+import { DmqError, type ErrorCode } from 'dmq-wire/base/errors'
 import { type Fault, faultIn, prepared, type Schema } from './schema-fault.ts'
 
 /**

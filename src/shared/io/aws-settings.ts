@@ -2,10 +2,10 @@
 
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { NotText } from '../base/decode-text.ts'
-import { messageOf } from '../base/errors.ts'
+import { NotText } from 'dmq-wire/base/decode-text'
+import { messageOf } from 'dmq-wire/base/errors'
+import { readTextFile } from 'dmq-wire/io/text-file'
 import { BucketError } from './bucket.ts'
-import { readTextFile } from './text-file.ts'
 
 export type AwsSettings = {
   readonly profile: string | undefined

@@ -1,4 +1,7 @@
 import { fileURLToPath } from 'node:url'
+import { FatalError, lineOf } from 'dmq-wire/base/errors'
+import { plainHost } from 'dmq-wire/base/node-address'
+import { readTextFile } from 'dmq-wire/io/text-file'
 import {
   createLocalJWKSet,
   createRemoteJWKSet,
@@ -8,11 +11,8 @@ import {
   type JWTVerifyGetKey,
   jwtVerify,
 } from 'jose'
-import { FatalError, lineOf } from '../base/errors.ts'
-import { plainHost } from '../base/node-address.ts'
 import { fetchOutside } from './https-proxy.ts'
 import { isLoopback } from './ip-address.ts'
-import { readTextFile } from './text-file.ts'
 
 /** Only signatures with a private key. With a shared secret, a token could be signed with the issuer's public key. */
 const ALGORITHMS = [

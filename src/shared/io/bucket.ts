@@ -1,4 +1,4 @@
-import { FatalError } from '../base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { BodySums } from './body-sums.ts'
 
 /** A body that can be sent more than once. `md5`: in base64; the server refuses bytes that do not match it. */

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { counted } from '../base/counted.ts'
-import { encodingOf, withoutBom } from '../base/decode-text.ts'
-import { FatalError, messageOf } from '../base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { encodingOf, withoutBom } from 'dmq-wire/base/decode-text'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
+import { withHome } from 'dmq-wire/io/text-file'
 import { refusePlaceholder } from '../base/placeholder.ts'
 import { ClusterKey } from './cluster-key.ts'
-import { withHome } from './text-file.ts'
 
 const CHARACTERS_MIN = 16
 

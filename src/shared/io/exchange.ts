@@ -1,5 +1,5 @@
+import { messageOf } from 'dmq-wire/base/errors'
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
-import { messageOf } from '../base/errors.ts'
 import type { FrameSocket } from './frame-socket.ts'
 import { bodyBytesMax, type Respond, type Session, type SessionAnswer, type SessionKind } from './session.ts'
 

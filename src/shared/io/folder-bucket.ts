@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { AsyncDisk } from './async-disk.ts'
 import {
   BucketError,

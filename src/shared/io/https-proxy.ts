@@ -8,8 +8,8 @@ import { BlockList, isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { TLSSocket } from 'node:tls'
-import { messageOf } from '../base/errors.ts'
-import { plainHost } from '../base/node-address.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import { plainHost } from 'dmq-wire/base/node-address'
 
 const LOOPBACK = 'localhost,127.0.0.0/8,::1'
 const TUNNEL_MS = 30_000

@@ -1,7 +1,7 @@
 // What an issuer answers, before and after `openid-client` reads it.
 
+import { lineOf } from 'dmq-wire/base/errors'
 import * as oidc from 'openid-client'
-import { lineOf } from '../base/errors.ts'
 import { type FetchOptions, fetchOutside } from './https-proxy.ts'
 import { IssuerRefused } from './identity-provider.ts'
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { FatalError, messageOf } from '../base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { Disk } from './disk.ts'
 import { KernelLock } from './kernel-lock.ts'
 import { isCertainlyRunning, nameOfProcess, type ProcessName } from './running-process.ts'

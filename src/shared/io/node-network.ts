@@ -1,6 +1,6 @@
 import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { ClusterKey } from './cluster-key.ts'
 import { FRAME_BYTES_MAX, FrameSocket } from './frame-socket.ts'
 import type { Connection, ConnectionEvents, Network, PeerProcess, Target } from './network.ts'

@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
+import { readTextFile } from 'dmq-wire/io/text-file'
 import type { Options } from 'postgres'
-import { FatalError, messageOf } from '../base/errors.ts'
 import type { PostgresAddress, PostgresTls } from './postgres-url.ts'
-import { readTextFile } from './text-file.ts'
 
 /**
  * Returns the options with which the package `postgres` connects to an address. It is never given the URL: it reads

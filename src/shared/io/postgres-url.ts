@@ -1,5 +1,5 @@
-import { FatalError } from '../base/errors.ts'
-import { namesLoopback } from '../base/loopback.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { namesLoopback } from 'dmq-wire/base/loopback'
 import { refusePlaceholder } from '../base/placeholder.ts'
 
 /** A PostgreSQL server, and how to connect to it. */

@@ -1,4 +1,4 @@
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { FileRange, type Piece } from '../base/file-range.ts'
 import { Loan } from '../base/memory-pool.ts'
 import type { Closing } from './closing.ts'

@@ -1,7 +1,7 @@
 // What the errors of the SDK mean. A proxy before the server may send any status, so only an error code of S3 proves anything.
 
-import { messageOf } from '../base/errors.ts'
-import { isUntrusted } from '../base/network-errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import { isUntrusted } from 'dmq-wire/base/network-errors'
 import { BucketError, type Trouble } from './bucket.ts'
 
 type Failure = Error & {

@@ -1,10 +1,10 @@
 import { read } from 'node:fs'
 import type { Socket } from 'node:net'
 import { promisify } from 'node:util'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import type { Piece } from '../base/file-range.ts'
 import { FileRange } from '../base/file-range.ts'
 import { pool } from '../base/memory-pool.ts'
-import { Semaphore } from '../base/semaphore.ts'
 import { cFunction } from './libc.ts'
 import { isEncrypted } from './tls/peer.ts'
 

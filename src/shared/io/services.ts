@@ -1,9 +1,9 @@
-import { FatalError, lineOf, messageOf } from '../base/errors.ts'
+import { FatalError, lineOf, messageOf } from 'dmq-wire/base/errors'
+import { addressOf, hostFault, httpUrl, type NodeAddress, plainHost } from 'dmq-wire/base/node-address'
+import type { Measure } from 'dmq-wire/base/units'
+import { amountIn } from 'dmq-wire/base/units'
+import { readTextFile } from 'dmq-wire/io/text-file'
 import { linesOfJson } from '../base/json-places.ts'
-import { addressOf, hostFault, httpUrl, type NodeAddress, plainHost } from '../base/node-address.ts'
-import type { Measure } from '../base/units.ts'
-import { amountIn } from '../base/units.ts'
-import { readTextFile } from './text-file.ts'
 
 /** One process of the cluster, as `services.json` names it. */
 export type Service = {

@@ -1,6 +1,6 @@
 import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { ClusterKey } from './cluster-key.ts'
 import { Exchange } from './exchange.ts'
 import { FrameSocket } from './frame-socket.ts'

@@ -1,5 +1,5 @@
 import { parentPort, Worker } from 'node:worker_threads'
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { ownsMemory } from '../base/own-memory.ts'
 
 type Call = { readonly id: number; readonly name: string; readonly args: readonly unknown[] }

@@ -1,4 +1,4 @@
-import { USUAL_LETTER_PREFIX } from '../base/schedule-name.ts'
+import { USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
 import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   CONFIGS_HAVE_OWNERS,

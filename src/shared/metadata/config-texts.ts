@@ -1,5 +1,5 @@
-import { DmqError } from '../base/errors.ts'
-import { amountIn, measureOf, unitsText } from '../base/units.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { amountIn, measureOf, unitsText } from 'dmq-wire/base/units'
 import { CLUSTER_CONFIG } from './cluster-config.ts'
 import { INT64_MAX } from './config-rule.ts'
 import { GROUP_CONFIG } from './own-config.ts'

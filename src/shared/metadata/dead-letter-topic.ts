@@ -1,4 +1,4 @@
-import { commandLine } from '../base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
 import { CLUSTER_CONFIG, CREATES_LETTER_TOPICS, LETTER_PREFIX } from './cluster-config.ts'
 import type { Image } from './image.ts'
 import { COPY_OF, TAKES_DEAD_LETTERS } from './topic-config.ts'

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import type { Change } from './change.ts'
 import { levelOf } from './features.ts'
 import type { Image } from './image.ts'

@@ -29,7 +29,7 @@
  * | 22 | a new topic can have replicas on hosts that are down; retention counts from a record's arrival; deletions are recorded for backups; a queue of BullMQ knows its `db`; cron patterns may have seconds; a queue keeps all its jobs in its own log, and reads its topic with a cursor; the queues of older releases are marked for their migration |
  */
 
-import { DmqError } from '../base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 
 export const FEATURES = {
   'metadata.version': { min: 1, max: 22 },

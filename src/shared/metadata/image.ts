@@ -1,5 +1,5 @@
+import type { Acl } from 'dmq-wire/security/acl'
 import { assert, present } from '../base/assert.ts'
-import type { Acl } from '../security/acl.ts'
 import type { SecurityChange } from '../security/security-table.ts'
 import { SecurityTable } from '../security/security-table.ts'
 import { withoutVerifiers } from '../security/user.ts'

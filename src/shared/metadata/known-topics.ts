@@ -1,5 +1,5 @@
+import { onTopic } from 'dmq-wire/security/acl'
 import type { Access } from '../security/access.ts'
-import { onTopic } from '../security/acl.ts'
 import type { Image } from './image.ts'
 
 /** Returns the names of all topics that the caller may know of. */

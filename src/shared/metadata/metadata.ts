@@ -1,5 +1,5 @@
+import { messageOf } from 'dmq-wire/base/errors'
 import { assert } from '../base/assert.ts'
-import { messageOf } from '../base/errors.ts'
 import { type Change, write } from './change.ts'
 import { type Command, decide } from './command.ts'
 import { type Decision, type Moment, momentOf, type PartResults, partResultsOf, reject } from './decision.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { MIN_INSYNC, type MinIsrChange } from './min-isr.ts'
 
 /** Says for people which partitions get another minimum with their new replicas: one sentence for all that change alike. */

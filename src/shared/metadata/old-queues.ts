@@ -1,8 +1,8 @@
 // Releases up to 0.8 had queues whose jobs were records of a topic, handed out by a share group. The raise of the level, or a restore, marks
 // their configs. The controller then makes each a queue, or leaves it a share group.
 
-import { commandLine } from '../base/command-line.ts'
-import { DmqError } from '../base/errors.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { ClusterRow } from './cluster-row.ts'
 import { ownConfigOf } from './config-owners.ts'
 import { QUEUES_SUBSCRIBE, supports } from './features.ts'

@@ -1,8 +1,8 @@
 // A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly,
 // so each of several partitions gets a part of them.
 
-import { commandLine } from '../base/command-line.ts'
-import { mapSettings, QUEUE_SETTINGS } from '../base/queue-settings.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { mapSettings, QUEUE_SETTINGS } from 'dmq-wire/base/queue-settings'
 import { ownConfigOf } from './config-owners.ts'
 import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from '../base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import type { Topic } from './topic.ts'
 import { configNumber, SCHEDULE_TARGET } from './topic-config.ts'
 

@@ -1,6 +1,6 @@
 // Which queues subscribe to which topic, and where they have begun.
 
-import { commandLine } from '../base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
 import type { Image } from './image.ts'
 import { scheduleNameOf } from './schedule-topic.ts'
 import { DIRECT, FROM, KEY_BY, shareRulesOf, WHERE } from './share-config.ts'

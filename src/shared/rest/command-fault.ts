@@ -1,4 +1,4 @@
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { CHANGE_MEMBERS, FOUND_CLUSTER, NO_OP } from '../base/raft-entry-types.ts'
 import { decodeCommand } from '../metadata/command.ts'
 

@@ -1,9 +1,9 @@
+import type { AnswerOf, BodyOf, ParamsOf, QueryOf, Route, Sendable } from 'dmq-wire/rest/route'
+import type { Caller } from 'dmq-wire/security/caller'
 import type { EndSignal } from '../base/end-signal.ts'
 import type { Sender } from '../base/strangers.ts'
 import type { Answer, ByteParts, TextParts } from '../http/answer.ts'
-import type { AnswerOf, BodyOf, ParamsOf, QueryOf, Route, Sendable } from '../protocol/rest/route.ts'
 import type { ChangedResource } from '../security/audit-event.ts'
-import type { Caller } from '../security/caller.ts'
 
 /** A request to an endpoint, however it came: over HTTP, on a session between two nodes, or in the simulator. */
 export type Call<Params = unknown, Query = unknown, Body = unknown> = {

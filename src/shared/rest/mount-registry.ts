@@ -1,5 +1,5 @@
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
 import type { FastifyInstance } from 'fastify'
-import { DmqError, messageOf } from '../base/errors.ts'
 import type { Answers } from '../http/answers.ts'
 import { REGISTRY_JSON } from '../protocol/rest/registry-errors.ts'
 import { isObject, isTooDeep } from '../schemas/exact-json.ts'

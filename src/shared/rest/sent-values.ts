@@ -1,8 +1,8 @@
+import { DmqError } from 'dmq-wire/base/errors'
+import { attachValues, JOBS_SENT, jsonEndIn, RAW_VALUES_TYPE } from 'dmq-wire/rest/raw-values'
+import { RawContent } from 'dmq-wire/rest/record-line'
+import { CHANGES_BYTES_MAX } from 'dmq-wire/rest/status-limits'
 import type { FastifyInstance } from 'fastify'
-import { DmqError } from '../base/errors.ts'
-import { attachValues, JOBS_SENT, jsonEndIn, RAW_VALUES_TYPE } from '../protocol/rest/raw-values.ts'
-import { RawContent } from '../protocol/rest/record-line.ts'
-import { CHANGES_BYTES_MAX } from '../protocol/rest/status-limits.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {

@@ -1,7 +1,7 @@
-import { DmqError, ERRORS } from '../base/errors.ts'
+import { DmqError, ERRORS } from 'dmq-wire/base/errors'
+import { THE_CLUSTER } from 'dmq-wire/security/caller'
 import { bodyOf, type Problem, problemOf } from '../http/problem.ts'
 import { validatorFor } from '../http/validation.ts'
-import { THE_CLUSTER } from '../security/caller.ts'
 import type { Call, Endpoint } from './endpoint.ts'
 
 type Check = ReturnType<typeof validatorFor>

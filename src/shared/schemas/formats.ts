@@ -1,4 +1,4 @@
-import { DmqError } from '../base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { sizeText } from '../base/size-text.ts'
 import { AvroSchema } from './avro/avro-schema.ts'
 import { outlineOf } from './outline.ts'

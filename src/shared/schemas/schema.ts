@@ -1,4 +1,4 @@
-import { DmqError } from '../base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Quantities } from './quantities.ts'
 
 export type SchemaType = 'AVRO' | 'JSON' | 'PROTOBUF'

@@ -1,8 +1,8 @@
-import type { Need, Operation, ResourceType } from './acl.ts'
-import { CLUSTER_NAME, OPERATIONS } from './acl.ts'
+import type { Need, Operation, ResourceType } from 'dmq-wire/security/acl'
+import { CLUSTER_NAME, OPERATIONS } from 'dmq-wire/security/acl'
+import type { Caller } from 'dmq-wire/security/caller'
 import type { Audit } from './audit.ts'
 import { allowsSomeTopic, authorize, isOnAuditLog, needsOnAll } from './authorizer.ts'
-import type { Caller } from './caller.ts'
 import type { Mode } from './mode.ts'
 import type { SecurityTable } from './security-table.ts'
 

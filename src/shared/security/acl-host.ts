@@ -1,7 +1,7 @@
 // The host of an ACL: `*`, an IP address, or a network in CIDR notation (KIP-1276).
 
-import { EVERY } from './acl.ts'
-import { plainAddress } from './caller.ts'
+import { EVERY } from 'dmq-wire/security/acl'
+import { plainAddress } from 'dmq-wire/security/caller'
 
 type Address = { readonly bits: 32 | 128; readonly value: bigint }
 type Network = Address & { readonly prefixLength: number }

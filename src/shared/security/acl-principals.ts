@@ -1,9 +1,9 @@
 // Warnings about names that are probably misspelt. They are no errors: a rule may come before its user, and users with a
 // certificate or a token need not be created.
 
-import type { ResourceType } from './acl.ts'
-import { EVERY, RESOURCE_TYPES } from './acl.ts'
-import { ANONYMOUS, ROLE, userNameOf } from './caller.ts'
+import type { ResourceType } from 'dmq-wire/security/acl'
+import { EVERY, RESOURCE_TYPES } from 'dmq-wire/security/acl'
+import { ANONYMOUS, ROLE, userNameOf } from 'dmq-wire/security/caller'
 import { BUILT_IN_ROLES } from './roles.ts'
 import type { SecurityTable } from './security-table.ts'
 

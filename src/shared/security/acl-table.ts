@@ -1,5 +1,5 @@
-import type { Acl, AclFilter, ResourceType } from './acl.ts'
-import { aclKey, aclOf, EVERY, isExact, matchesFilter } from './acl.ts'
+import type { Acl, AclFilter, ResourceType } from 'dmq-wire/security/acl'
+import { aclKey, aclOf, EVERY, isExact, matchesFilter } from 'dmq-wire/security/acl'
 
 /** The rules of one principal for one type of resource, by their names. */
 type Rules = {

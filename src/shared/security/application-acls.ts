@@ -1,6 +1,6 @@
-import { scheduleNameOf, USUAL_LETTER_PREFIX } from '../base/schedule-name.ts'
-import type { Acl, Operation, ResourceType } from './acl.ts'
-import { EVERY } from './acl.ts'
+import { scheduleNameOf, USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
+import type { Acl, Operation, ResourceType } from 'dmq-wire/security/acl'
+import { EVERY } from 'dmq-wire/security/acl'
 
 /** What an application does. A name that ends with `*` is a prefix. */
 export type Application = {

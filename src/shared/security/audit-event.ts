@@ -1,5 +1,5 @@
-import { type Acl, aclText, CLUSTER_NAME, EVERY, type Need } from './acl.ts'
-import { type Caller, userNameOf } from './caller.ts'
+import { type Acl, aclText, CLUSTER_NAME, EVERY, type Need } from 'dmq-wire/security/acl'
+import { type Caller, userNameOf } from 'dmq-wire/security/caller'
 
 /** The internal topic of the audit log. It has one partition, and an event in each record. */
 export const AUDIT_TOPIC = '__dmq_audit'

@@ -1,6 +1,8 @@
-import { BoundedMap } from '../base/bounded-map.ts'
-import type { Need } from './acl.ts'
-import { needText } from './acl.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
+import type { Need } from 'dmq-wire/security/acl'
+import { needText } from 'dmq-wire/security/acl'
+import type { Caller, Origin } from 'dmq-wire/security/caller'
+import { isAnonymous, USER } from 'dmq-wire/security/caller'
 import { AuditBudgets } from './audit-budgets.ts'
 import {
   AUDIT_TOPIC,
@@ -13,8 +15,6 @@ import {
 import { AuditQueue } from './audit-queue.ts'
 import type { Subject, Verdict } from './authorizer.ts'
 import { verdictText } from './authorizer.ts'
-import type { Caller, Origin } from './caller.ts'
-import { isAnonymous, USER } from './caller.ts'
 import type { SecurityClock } from './security.ts'
 
 /** Equal events are counted, and get one line in this time. */

@@ -1,6 +1,6 @@
-import { commandLine } from '../base/command-line.ts'
-import { lineOf } from '../base/errors.ts'
-import { type Caller, type Origin, userAt, userNameOf } from './caller.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { lineOf } from 'dmq-wire/base/errors'
+import { type Caller, type ForeignLogin, type Origin, userAt, userNameOf } from 'dmq-wire/security/caller'
 import type { PrincipalMapper } from './certificate-names.ts'
 import { LoginBrake } from './login-brake.ts'
 import { Passwords } from './passwords.ts'
@@ -9,7 +9,6 @@ import { decoyCredential, isMadeByDmq, LoginRefused, ScramExchange } from './scr
 import type { SecurityClock } from './security.ts'
 import type { SecurityTable } from './security-table.ts'
 import {
-  type ForeignLogin,
   hasSecret,
   type ScramMechanism,
   type Secret,

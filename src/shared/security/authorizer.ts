@@ -1,9 +1,9 @@
-import type { Acl, Need, Operation, ResourceType } from './acl.ts'
-import { aclText, CLUSTER_NAME, EVERY, onTopic } from './acl.ts'
+import type { Acl, Need, Operation, ResourceType } from 'dmq-wire/security/acl'
+import { aclText, CLUSTER_NAME, EVERY, onTopic } from 'dmq-wire/security/acl'
+import type { Caller } from 'dmq-wire/security/caller'
+import { ROLE, USER, userNameOf } from 'dmq-wire/security/caller'
 import { hostMatches } from './acl-host.ts'
 import { AUDIT_TOPIC } from './audit-event.ts'
-import type { Caller } from './caller.ts'
-import { ROLE, USER, userNameOf } from './caller.ts'
 import { ADMIN, BUILT_IN_ROLES } from './roles.ts'
 import type { SecurityTable } from './security-table.ts'
 

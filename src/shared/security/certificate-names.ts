@@ -1,5 +1,5 @@
+import type { NodeKind, NodeName } from 'dmq-wire/security/caller'
 import { RE2JS } from 're2js'
-import type { NodeKind, NodeName } from './caller.ts'
 import { userNameFault } from './user.ts'
 
 /** The names in a certificate, as Node's `X509Certificate` writes them. */

@@ -1,5 +1,5 @@
-import { backoffMs } from '../base/backoff.ts'
-import { BoundedMap } from '../base/bounded-map.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import { LoginBusy } from './scram.ts'
 import type { SecurityClock } from './security.ts'
 

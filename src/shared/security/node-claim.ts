@@ -1,5 +1,5 @@
+import type { Caller, NodeName } from 'dmq-wire/security/caller'
 import type { Sender } from '../base/strangers.ts'
-import type { Caller, NodeName } from './caller.ts'
 
 /** The header in which a node says which one it is. */
 export const CLAIM_HEADER = 'dmq-caller'

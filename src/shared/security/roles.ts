@@ -1,4 +1,4 @@
-import type { Need } from './acl.ts'
+import type { Need } from 'dmq-wire/security/acl'
 
 export const ADMIN = 'admin'
 

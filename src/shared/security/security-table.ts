@@ -1,4 +1,4 @@
-import type { Acl } from './acl.ts'
+import type { Acl } from 'dmq-wire/security/acl'
 import { AclTable } from './acl-table.ts'
 import type { Mode } from './mode.ts'
 import { OPEN } from './mode.ts'

@@ -1,6 +1,6 @@
-import { EVERY } from './acl.ts'
+import { EVERY } from 'dmq-wire/security/acl'
+import { type Origin, plainAddress } from 'dmq-wire/security/caller'
 import { hostFault, hostMatches, isNetwork } from './acl-host.ts'
-import { type Origin, plainAddress } from './caller.ts'
 
 /** Reads addresses and networks with commas between them. Throws if the text has something else. */
 export function trustedProxiesIn(text: string): string[] {

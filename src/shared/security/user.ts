@@ -1,4 +1,5 @@
-import { EVERY } from './acl.ts'
+import { EVERY } from 'dmq-wire/security/acl'
+import type { ForeignLogin } from 'dmq-wire/security/caller'
 
 export const SCRAM_MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number]
@@ -16,10 +17,6 @@ export type Credentials = Readonly<Partial<Record<CredentialKind, Credential>>>
 
 /** One password of a user. `version`: of the metadata that has set it. */
 export type Secret = { readonly credentials: Credentials; readonly version: number }
-
-/** Logins for which somebody outside the cluster vouches: another CA than that of `dmq cert`, or an issuer of tokens. */
-export const FOREIGN_LOGINS = ['certificate', 'issuer'] as const
-export type ForeignLogin = (typeof FOREIGN_LOGINS)[number]
 
 /** A login over REST. `issuerRoles`: set if it was made by single sign-on; the roles that the user's groups gave it then. */
 export type Token = {

@@ -1,4 +1,4 @@
-import { DmqError } from '../base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { MANY_DIGITS } from '../schemas/exact-json.ts'
 import { compareExact, exactNumber } from '../schemas/exact-number.ts'
 import { nanosOfTime } from '../schemas/iso-time.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Path, Quantity } from '../schemas/quantities.ts'
 import { type Constant, constantOf, orderOfJson, orderOfQuantity, parsedJson } from './comparison.ts'
 

@@ -1,4 +1,4 @@
-import { httpUrl, withoutScheme } from '../../shared/base/node-address.ts'
+import { httpUrl, withoutScheme } from 'dmq-wire/base/node-address'
 import type { Hello } from '../../shared/io/session.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { ClusterView } from './cluster-view.ts'

@@ -1,6 +1,6 @@
+import { backoffMs } from 'dmq-wire/base/backoff'
+import { KeyedSemaphore, Semaphore } from 'dmq-wire/base/semaphore'
 import { assert } from '../../shared/base/assert.ts'
-import { backoffMs } from '../../shared/base/backoff.ts'
-import { KeyedSemaphore, Semaphore } from '../../shared/base/semaphore.ts'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { type Clock, sleep, timeoutOf, within } from '../../shared/io/clock.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'

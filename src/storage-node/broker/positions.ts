@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'

@@ -1,4 +1,4 @@
-import { commandLine } from '../../shared/base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
 import { isUniqueProducerId } from '../../shared/metadata/producer-id-ranges.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../shared/metadata/topic-config.ts'

@@ -1,4 +1,4 @@
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import type { Clock } from '../../shared/io/clock.ts'
 
 /** Something that a cache counts. It must give up memory when it is told to. */

@@ -1,4 +1,4 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import { nextTurn } from '../../shared/io/in-steps.ts'

@@ -1,6 +1,6 @@
+import { Semaphore } from 'dmq-wire/base/semaphore'
+import type { Soon } from 'dmq-wire/base/soon'
 import { lowerBound } from '../../shared/base/lower-bound.ts'
-import { Semaphore } from '../../shared/base/semaphore.ts'
-import type { Soon } from '../../shared/base/soon.ts'
 import { isCover } from '../../shared/protocol/kafka/copied-batches.ts'
 import {
   baseOffsetOf,

@@ -1,6 +1,6 @@
+import type { ShownRecord } from 'dmq-wire/rest/letter-schemas'
+import { contentOf } from 'dmq-wire/rest/record-line'
 import type { KeyAndValue } from '../../shared/protocol/kafka/records.ts'
-import type { ShownRecord } from '../../shared/protocol/rest/letter-schemas.ts'
-import { contentOf } from '../../shared/protocol/rest/record-line.ts'
 
 /** A list shows so much of each value and header, and so many headers. */
 const SHOWN_BYTES = 1_024

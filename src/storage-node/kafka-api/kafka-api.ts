@@ -1,3 +1,5 @@
+import type { Caller } from 'dmq-wire/security/caller'
+import { anonymousAt, userNameOf } from 'dmq-wire/security/caller'
 import { Histogram, LATENCY_BOUNDS_MS } from '../../shared/base/histogram.ts'
 import { Loan } from '../../shared/base/memory-pool.ts'
 import type { ClosingReason } from '../../shared/io/closing.ts'
@@ -17,8 +19,6 @@ import {
 } from '../../shared/protocol/kafka/headers.ts'
 import { MalformedMessage } from '../../shared/protocol/kafka/wire-reader.ts'
 import type { Access } from '../../shared/security/access.ts'
-import type { Caller } from '../../shared/security/caller.ts'
-import { anonymousAt, userNameOf } from '../../shared/security/caller.ts'
 import { auditChanges, mayChange } from './audited-changes.ts'
 import {
   type Answer,

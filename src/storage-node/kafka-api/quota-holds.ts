@@ -1,5 +1,5 @@
+import type { Caller } from 'dmq-wire/security/caller'
 import type { Clock } from '../../shared/io/clock.ts'
-import type { Caller } from '../../shared/security/caller.ts'
 
 /** The requests of one user to one broker, of one API: what a connection is for Kafka's clients. */
 export type Channel = { readonly caller: Caller; readonly brokerId: number; readonly apiKey: number }

@@ -1,14 +1,14 @@
+import type { ErrorCode } from 'dmq-wire/base/errors'
+import type { Transport } from 'dmq-wire/rest/client/call'
+import { exchange, versionIn } from 'dmq-wire/rest/client/call'
+import { asFailure, reasonOf } from 'dmq-wire/rest/client/request-failed'
+import type { RestRequest } from 'dmq-wire/rest/request'
+import { requestOf } from 'dmq-wire/rest/request'
+import type { AnswerOf, Route } from 'dmq-wire/rest/route'
+import type { Caller } from 'dmq-wire/security/caller'
 import { assert } from '../../shared/base/assert.ts'
-import type { ErrorCode } from '../../shared/base/errors.ts'
 import { CHANGES_TOGETHER_MAX } from '../../shared/protocol/rest/change-schemas.ts'
-import type { Transport } from '../../shared/protocol/rest/client/call.ts'
-import { exchange, versionIn } from '../../shared/protocol/rest/client/call.ts'
-import { asFailure, reasonOf } from '../../shared/protocol/rest/client/request-failed.ts'
-import type { RestRequest } from '../../shared/protocol/rest/request.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
-import type { Caller } from '../../shared/security/caller.ts'
 
 /** Limit for the changes under way. One request of a client can ask for many more, and each would wait in memory for its timeout. */
 export const CHANGES_MAX = 5_000

@@ -1,4 +1,8 @@
-import { backoffMs } from '../../shared/base/backoff.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
+import { exchange, successOf } from 'dmq-wire/rest/client/call'
+import { errorIn } from 'dmq-wire/rest/client/request-failed'
+import type { RestRequest, Success } from 'dmq-wire/rest/request'
+import type { Route } from 'dmq-wire/rest/route'
 import type { Clock } from '../../shared/io/clock.ts'
 import {
   bodyBytesMax,
@@ -9,10 +13,6 @@ import {
   type Session,
   type SessionDialer,
 } from '../../shared/io/session.ts'
-import { exchange, successOf } from '../../shared/protocol/rest/client/call.ts'
-import { errorIn } from '../../shared/protocol/rest/client/request-failed.ts'
-import type { RestRequest, Success } from '../../shared/protocol/rest/request.ts'
-import type { Route } from '../../shared/protocol/rest/route.ts'
 import type { MetadataNodes } from './metadata-nodes.ts'
 
 type Parts = {

@@ -1,4 +1,4 @@
-import { counted } from '../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { Replication } from '../../shared/metadata/replication.ts'
 

@@ -1,6 +1,6 @@
+import { callNode } from 'dmq-wire/rest/client/call'
+import { reasonOf } from 'dmq-wire/rest/client/request-failed'
 import type { HttpClient } from '../../shared/io/http-client.ts'
-import { callNode } from '../../shared/protocol/rest/client/call.ts'
-import { reasonOf } from '../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { KnownController } from './copy/metadata-copy.ts'
 

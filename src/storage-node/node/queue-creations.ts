@@ -1,7 +1,7 @@
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
+import type { CreatedQueue } from 'dmq-wire/rest/queue-schemas'
 import { type Clock, timeoutOf, within } from '../../shared/io/clock.ts'
 import { ROUTE_CONNECTIONS_MAX } from '../../shared/io/http-client.ts'
-import type { CreatedQueue } from '../../shared/protocol/rest/queue-schemas.ts'
 import type * as routes from '../../shared/protocol/rest/routes.ts'
 import { CHANGES_MAX, type Changed, type ChangeRequest, failed } from './client-changes.ts'
 

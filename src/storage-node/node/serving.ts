@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { StorageNode } from './storage-node.ts'
 
 /** A client that fails over to a node that has just started must go on to the next, and not hear that its topic is missing. */

@@ -1,5 +1,5 @@
-import { DmqError, messageOf } from '../../shared/base/errors.ts'
-import { httpUrl } from '../../shared/base/node-address.ts'
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
+import { httpUrl } from 'dmq-wire/base/node-address'
 import { Strangers } from '../../shared/base/strangers.ts'
 import { sleep, type Timer } from '../../shared/io/clock.ts'
 import { SERVED_FROM, supports, whyBelowFloor } from '../../shared/metadata/features.ts'

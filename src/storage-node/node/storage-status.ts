@@ -1,4 +1,4 @@
-import { withList } from '../../shared/base/json-text.ts'
+import { withList } from 'dmq-wire/base/json-text'
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { PinnedImage } from '../../shared/metadata/pinned-image.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import { lengthOf, type SchemaSource } from '../../shared/schemas/schema.ts'
 

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { RegistryMode, SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import type { FormatCalls } from '../../shared/schemas/formats.ts'
 import { quoted } from '../../shared/schemas/schema.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { timeoutOf, within } from '../../shared/io/clock.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'

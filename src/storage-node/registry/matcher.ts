@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { fingerprint } from '../../shared/io/fingerprint.ts'
 import type { SchemaContent, SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import type { FormatCalls, Identity } from '../../shared/schemas/formats.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { sizeText } from '../../shared/base/size-text.ts'
 import type { SchemaContent, SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import { invalidSchema, quoted } from '../../shared/schemas/schema.ts'

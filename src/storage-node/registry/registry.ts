@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import type { Broker } from '../broker/broker.ts'
 

@@ -1,5 +1,5 @@
-import { DmqError, ERRORS, type ErrorCode } from '../../shared/base/errors.ts'
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { DmqError, ERRORS, type ErrorCode } from 'dmq-wire/base/errors'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { sizeText } from '../../shared/base/size-text.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import { Thread } from '../../shared/io/thread.ts'

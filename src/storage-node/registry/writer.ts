@@ -1,4 +1,4 @@
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { timeoutOf, within } from '../../shared/io/clock.ts'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import * as messages from '../../shared/protocol/peers/messages.ts'

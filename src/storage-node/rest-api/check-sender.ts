@@ -1,5 +1,5 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import type { Route } from '../../shared/protocol/rest/route.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Route } from 'dmq-wire/rest/route'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { StorageUpdate } from '../../shared/protocol/rest/storage-update.ts'
 import type { Call } from '../../shared/rest/endpoint.ts'

@@ -1,4 +1,4 @@
-import { after, type Soon } from '../../shared/base/soon.ts'
+import { after, type Soon } from 'dmq-wire/base/soon'
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'

@@ -1,6 +1,6 @@
 // What the coordinator of share groups tells of them. It also keeps the name of each queue, so that no group can take that.
 
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { timeoutOf, within } from '../../shared/io/clock.ts'
 import { rulesOfPartition } from '../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../shared/metadata/share-config.ts'

@@ -1,4 +1,4 @@
-import type { Soon } from '../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { UNKNOWN, type Unknown } from '../broker/peer-client.ts'
 import type { ShareLeaders } from './share-leaders.ts'

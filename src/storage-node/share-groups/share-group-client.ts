@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { PeerMessage, ResponseIn } from '../../shared/protocol/peers/message.ts'
 import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { SharePartition } from '../../shared/protocol/rest/group-schemas.ts'

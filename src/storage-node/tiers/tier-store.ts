@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { messageOf } from '../../shared/base/errors.ts'
-import { Semaphore } from '../../shared/base/semaphore.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { type BodySums, sumsInThisThread } from '../../shared/io/body-sums.ts'
 import {
   BucketError,

@@ -1,5 +1,5 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import type { Decoded } from '../../shared/protocol/rest/record-schemas.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Decoded } from 'dmq-wire/rest/record-schemas'
 import type { SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import type { DecodedJson, Outcome } from '../../shared/schemas/formats.ts'
 import type { Path } from '../../shared/schemas/quantities.ts'

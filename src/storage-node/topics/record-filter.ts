@@ -1,5 +1,5 @@
+import type { ReadLine } from 'dmq-wire/rest/record-schemas'
 import { positionText } from '../../shared/base/position-text.ts'
-import type { ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
 import { type Matches, matcherOf } from '../../shared/where/where.ts'
 import { jsonOf, type TopicRecord } from './topic-record.ts'
 

@@ -1,7 +1,7 @@
+import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
+import type { Decoded, NewRecordLine, RecordLine } from 'dmq-wire/rest/record-schemas'
 import type { NewRecord } from '../../shared/protocol/kafka/records.ts'
 import { contentBytes } from '../../shared/protocol/kafka/records.ts'
-import { bytesOf, contentOf } from '../../shared/protocol/rest/record-line.ts'
-import type { Decoded, NewRecordLine, RecordLine } from '../../shared/protocol/rest/record-schemas.ts'
 import { PARTS } from '../../shared/schemas/wire.ts'
 import { jsonOf, type TopicRecord } from './topic-record.ts'
 

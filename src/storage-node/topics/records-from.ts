@@ -1,5 +1,5 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import { timeIn, timeMeantBy } from '../../shared/base/time-text.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { timeIn, timeMeantBy } from 'dmq-wire/base/time-text'
 import { READ_COMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../shared/protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'

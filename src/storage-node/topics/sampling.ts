@@ -1,5 +1,5 @@
+import type { ReadLine } from 'dmq-wire/rest/record-schemas'
 import type { Clock } from '../../shared/io/clock.ts'
-import type { ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
 
 const WINDOW_MS = 1_000
 

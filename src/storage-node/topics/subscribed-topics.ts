@@ -1,6 +1,6 @@
 // Reads topics, schemas and the offsets of groups for the queues that subscribe to them, in the name of the cluster.
 
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { READ_COMMITTED, READ_UNCOMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST } from '../../shared/protocol/kafka/apis/list-offsets.ts'

@@ -1,7 +1,7 @@
-import { DmqError } from '../../shared/base/errors.ts'
-import { after } from '../../shared/base/soon.ts'
-import type { WrittenLine } from '../../shared/protocol/rest/record-schemas.ts'
-import type { Caller } from '../../shared/security/caller.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { after } from 'dmq-wire/base/soon'
+import type { WrittenLine } from 'dmq-wire/rest/record-schemas'
+import type { Caller } from 'dmq-wire/security/caller'
 import type { TopicWriter } from './topic-writer.ts'
 import { isOfOtherTopic, type Ticket, type TicketOwner, ticketOf, useOf } from './write-ticket.ts'
 

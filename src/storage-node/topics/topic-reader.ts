@@ -1,5 +1,5 @@
-import { commandLine } from '../../shared/base/command-line.ts'
-import { DmqError } from '../../shared/base/errors.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
 import { sleep, timeoutOf } from '../../shared/io/clock.ts'
 import { fetch, plainFetch, READ_COMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'

@@ -1,10 +1,10 @@
-import { messageOf } from '../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import type { RecordLine } from 'dmq-wire/rest/record-schemas'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import { batchContentFault, type ContentFault } from '../../shared/protocol/kafka/batch-content.ts'
 import { decompressedUpTo, OPEN_BYTES_MAX } from '../../shared/protocol/kafka/compression.ts'
 import { headerOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { type ReadRecord, recordsOneByOne } from '../../shared/protocol/kafka/records.ts'
-import type { RecordLine } from '../../shared/protocol/rest/record-schemas.ts'
 import type { Quantity } from '../../shared/schemas/quantities.ts'
 
 export type TopicRecord = ReadRecord & {

@@ -1,7 +1,7 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { ReadLine } from 'dmq-wire/rest/record-schemas'
 import { READ_UNCOMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { LATEST } from '../../shared/protocol/kafka/apis/list-offsets.ts'
-import type { ReadLine } from '../../shared/protocol/rest/record-schemas.ts'
 import type { Search } from './record-search.ts'
 import { offsetsOf } from './records-from.ts'
 

@@ -1,4 +1,4 @@
-import { DmqError } from '../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { ClusterKey } from '../../shared/io/cluster-key.ts'
 
 const EPOCH_MAX = 2 ** 15 - 2

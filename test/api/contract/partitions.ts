@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ErrorCode } from '../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import { assertError } from '../contract.ts'
 import { at, cluster, controller, created, write } from './shared-cluster.ts'
 

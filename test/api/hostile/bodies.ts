@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { ErrorCode } from '../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import { ask } from '../../harness/http.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { assertError, METADATA, RAFT, STORAGE, send } from '../contract.ts'

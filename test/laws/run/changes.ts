@@ -1,6 +1,6 @@
 // What an operator does to jobs.
 
-import type { PurgeOptions } from '../../../src/clients/queue-library/index.ts'
+import type { PurgeOptions } from '../../../packages/dmq-queue/src/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { type Intent, type Job, type Report, type Scope, STATES, type State, UNFINISHED } from '../history.ts'
 import type { World } from '../world.ts'

@@ -1,6 +1,6 @@
 // A queue whose jobs have steps, sleep, wait for signals and publish, and one that takes their events in batches. Their workers never pause.
 
-import type { Job } from '../../../src/clients/queue-library/index.ts'
+import type { Job } from '../../../packages/dmq-queue/src/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { Durable } from '../history.ts'
 import { BATCH_SIZE, HOUR_MS } from '../world.ts'

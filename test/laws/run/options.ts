@@ -1,7 +1,7 @@
 // A drawn job, in the words of each library.
 
 import type * as bullmq from 'bullmq'
-import type { NewChild, NewJob } from '../../../src/clients/queue-library/index.ts'
+import type { NewChild, NewJob } from '../../../packages/dmq-queue/src/index.ts'
 import { HOUR_MS, type World } from '../world.ts'
 import { DELAY_MS, type Draft, valueFor } from './drafts.ts'
 import type { Value } from './scene.ts'

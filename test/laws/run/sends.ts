@@ -1,6 +1,6 @@
 // The ways into a queue.
 
-import type { Published, QueueError } from '../../../src/clients/queue-library/index.ts'
+import type { Published, QueueError } from '../../../packages/dmq-queue/src/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { until } from '../../harness/until.ts'
 import type { Job, Sent } from '../history.ts'

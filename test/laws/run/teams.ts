@@ -1,6 +1,6 @@
 // Other teams, whose queues read the topic of `main`, and a topic with whatever Kafka's users write.
 
-import type { Job } from '../../../src/clients/queue-library/index.ts'
+import type { Job } from '../../../packages/dmq-queue/src/index.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { type Data, STATES } from '../history.ts'
 import { HOUR_MS, READERS, type World } from '../world.ts'

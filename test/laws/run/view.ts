@@ -1,6 +1,6 @@
 // Looks at a queue in each way that shows its jobs.
 
-import type { JobInfo } from '../../../src/clients/queue-library/index.ts'
+import type { JobInfo } from '../../../packages/dmq-queue/src/index.ts'
 import { type Counts, type Details, type Listed, STATES, type State, type View } from '../history.ts'
 import { hasSchedulers, QUEUES } from '../world.ts'
 import type { Json, Scene, Value } from './scene.ts'

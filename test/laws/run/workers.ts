@@ -3,14 +3,14 @@
 import { once } from 'node:events'
 import { setTimeout as work } from 'node:timers/promises'
 import * as bullmq from 'bullmq'
-import { rateLimitGroup } from '../../../src/clients/bullmq-backend/index.ts'
+import { rateLimitGroup } from '../../../packages/dmq-bullmq/src/index.ts'
 import {
   type Job as OwnJob,
   Reject,
   Retry,
   WaitFor,
   type Worker,
-} from '../../../src/clients/queue-library/index.ts'
+} from '../../../packages/dmq-queue/src/index.ts'
 import { Chance } from '../../harness/chance.ts'
 import type { Job, Outcome, Run, RunEnd, Sent } from '../history.ts'
 import { HOUR_MS, type WorkerPlan } from '../world.ts'

@@ -34,7 +34,7 @@ test('laws: some step has each command on jobs', () => {
 })
 
 test('laws: some step has each method of a queue and of a worker of dmq-queue', () => {
-  const types = read('src/clients/queue-library/types.ts')
+  const types = read('packages/dmq-queue/src/types.ts')
   const methodsOf = (name: string): string[] => {
     const body = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(types)![0]
     return Array.from(body.matchAll(/^ {2}(\w+)[<(]/gm), ([, method]) => `${name}.${method}`)
@@ -85,11 +85,14 @@ test('laws: the first 200 seeds draw each step and each feature, and leave each 
 })
 
 test('laws: they import only the public libraries', () => {
-  const imports = Array.from(readAll().matchAll(/from '(?:\.\.\/)+src\/([^']+)'/g), ([, path]) => path)
+  const imports = Array.from(
+    readAll().matchAll(/from '(?:\.\.\/)+((?:src|packages)\/[^']+)'/g),
+    ([, path]) => path,
+  )
   assert.deepEqual([...new Set(imports)].sort(), [
-    'clients/bullmq-backend/index.ts',
-    'clients/queue-library/index.ts',
-    'testing/index.ts',
+    'packages/dmq-bullmq/src/index.ts',
+    'packages/dmq-queue/src/index.ts',
+    'src/testing/index.ts',
   ])
 })
 

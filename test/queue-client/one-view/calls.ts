@@ -1,8 +1,8 @@
 // The rows of the table for the calls of dmq-queue.
 
 import assert from 'node:assert/strict'
-import type { JobFilter } from '../../../src/clients/queue-library/index.ts'
-import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { PHASES } from 'dmq-wire/rest/job-phases'
+import type { JobFilter } from '../../../packages/dmq-queue/src/index.ts'
 import { failureOf } from '../scene.ts'
 import { DELAY_MS, JOB_NAME, PROGRESS, REASON, RESULT } from './drivers.ts'
 import { becomes, type Cell, isGone, OTHER_WORDS, RETRIED, type Rows, VALUE } from './table.ts'

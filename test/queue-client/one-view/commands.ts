@@ -1,7 +1,7 @@
 // The rows of the table for the commands. Each names the queue as its application does.
 
 import assert from 'node:assert/strict'
-import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { PHASES } from 'dmq-wire/rest/job-phases'
 import { type Run, runDmq } from '../../harness/cli.ts'
 import { hasFailed } from './calls.ts'
 import { JOB_NAME, REASON, RESULT } from './drivers.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
-import { dmqBackend, queueNameOf } from '../../../src/clients/bullmq-backend/index.ts'
-import type { Queue, SendOptions } from '../../../src/clients/queue-library/index.ts'
+import { dmqBackend, queueNameOf } from '../../../packages/dmq-bullmq/src/index.ts'
+import type { Queue, SendOptions } from '../../../packages/dmq-queue/src/index.ts'
 import type { QueueOptions } from '../../../src/testing/index.ts'
 import { Application } from '../../bullmq/application.ts'
 import { ask } from '../../harness/http.ts'

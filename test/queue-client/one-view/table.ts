@@ -1,8 +1,8 @@
 // Runs checks on a job of each library in each state.
 
 import { after, before, describe, test } from 'node:test'
-import type { JobPhase, Queue } from '../../../src/clients/queue-library/index.ts'
-import { PHASES } from '../../../src/shared/protocol/rest/job-phases.ts'
+import { PHASES } from 'dmq-wire/rest/job-phases'
+import type { JobPhase, Queue } from '../../../packages/dmq-queue/src/index.ts'
 import { countDying } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { Scene } from '../scene.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import * as bullmq from 'bullmq'
-import { dmqBackend } from '../../../src/clients/bullmq-backend/index.ts'
+import { dmqBackend } from '../../../packages/dmq-bullmq/src/index.ts'
 import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
 import { Application } from '../../bullmq/application.ts'
 import { until } from '../../harness/until.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { type JobPhase, type Queue, Reject, Retry } from '../../../src/clients/queue-library/index.ts'
-import { askQueue, infoOf } from '../../../src/clients/queue-library/job-info.ts'
+import { type JobPhase, type Queue, Reject, Retry } from '../../../packages/dmq-queue/src/index.ts'
+import { askQueue, infoOf } from '../../../packages/dmq-queue/src/job-info.ts'
 import { QUEUES_CAN_BE_DIRECT, QUEUES_CAN_BE_FAIR } from '../../../src/shared/metadata/features.ts'
 import * as routes from '../../../src/shared/protocol/rest/routes.ts'
 import { countDying } from '../../harness/statuses.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { connect } from '../../../src/clients/queue-library/index.ts'
+import { connect } from '../../../packages/dmq-queue/src/index.ts'
 import { SCHEDULES_KEEP_STATE, TOPICS_ARE_QUEUES } from '../../../src/shared/metadata/features.ts'
 import { until } from '../../harness/until.ts'
 import { deadJobs, unfinishedJobs, withoutTimesOfWriting } from './migrated.ts'

@@ -1,7 +1,7 @@
 // The states of queues that a migration has to carry over, each in a queue of its own. A job's value says what is special about it.
 
 import assert from 'node:assert/strict'
-import type { Queue } from '../../../src/clients/queue-library/index.ts'
+import type { Queue } from '../../../packages/dmq-queue/src/index.ts'
 import { countDying } from '../../harness/statuses.ts'
 import { until } from '../../harness/until.ts'
 import { QUIETLY } from './direct-jobs.ts'

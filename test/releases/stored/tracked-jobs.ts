@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Queue, Reject, type TrackedState } from '../../../src/clients/queue-library/index.ts'
+import { type Queue, Reject, type TrackedState } from '../../../packages/dmq-queue/src/index.ts'
 import { JOBS_ARE_TRACKED } from '../../../src/shared/metadata/features.ts'
 import { storedStatus, storedStatuses } from '../../harness/statuses.ts'
 import { until, within } from '../../harness/until.ts'

@@ -1,13 +1,13 @@
-import { DmqError, ERRORS } from '../../../src/shared/base/errors.ts'
+import { DmqError, ERRORS } from 'dmq-wire/base/errors'
+import { paramsIn, type Route } from 'dmq-wire/rest/route'
+import { THE_CLUSTER } from 'dmq-wire/security/caller'
 import { ByteParts, Answer as EndpointAnswer, TextParts } from '../../../src/shared/http/answer.ts'
 import { bodyOf, problemOf } from '../../../src/shared/http/problem.ts'
 import { validatorFor } from '../../../src/shared/http/validation.ts'
-import { paramsIn, type Route } from '../../../src/shared/protocol/rest/route.ts'
 import type { Call, Endpoint } from '../../../src/shared/rest/endpoint.ts'
 import { enter } from '../../../src/shared/rest/enter.ts'
 import { judge } from '../../../src/shared/rest/rights/judge.ts'
 import type { Guard } from '../../../src/shared/rest/rights/key-proof.ts'
-import { THE_CLUSTER } from '../../../src/shared/security/caller.ts'
 import type { Answer, Request } from './wire.ts'
 
 /** The endpoints of a process, without the HTTP server around them. */

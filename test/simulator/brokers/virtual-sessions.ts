@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { messageOf } from '../../../src/shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { pool } from '../../../src/shared/base/memory-pool.ts'
 import type {
   Hello,

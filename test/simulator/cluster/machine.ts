@@ -1,4 +1,4 @@
-import { FatalError } from '../../../src/shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Chance } from '../../harness/chance.ts'
 import type { Drive } from '../world/drive.ts'
 import type { MachineClock } from '../world/virtual-clock.ts'

@@ -1,8 +1,8 @@
 // The flows of queues that were restored. Each of those may be of another moment.
 
-import type { ChildrenPage } from '../../../src/shared/protocol/rest/flow-schemas.ts'
-import type { JobStatus } from '../../../src/shared/protocol/rest/status-schemas.ts'
-import type { Taken } from '../../../src/shared/protocol/rest/take-schemas.ts'
+import type { ChildrenPage } from 'dmq-wire/rest/flow-schemas'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
+import type { Taken } from 'dmq-wire/rest/take-schemas'
 import { excused } from '../excuses.ts'
 import { type FlowInvariants, jobsIn, runIdIn } from '../invariants/flows.ts'
 import { violated } from '../invariants/violation.ts'

@@ -1,6 +1,6 @@
-import type { ChildrenPage } from '../../../src/shared/protocol/rest/flow-schemas.ts'
-import type { ReadAnswer } from '../../../src/shared/protocol/rest/job-read-schemas.ts'
-import { anyStateOf, WAITING_CHILDREN } from '../../../src/shared/protocol/rest/status-limits.ts'
+import type { ChildrenPage } from 'dmq-wire/rest/flow-schemas'
+import type { ReadAnswer } from 'dmq-wire/rest/job-read-schemas'
+import { anyStateOf, WAITING_CHILDREN } from 'dmq-wire/rest/status-limits'
 import type { FlowJob } from '../invariants/flows.ts'
 import type { QueueCalls } from '../queues/queue-calls.ts'
 

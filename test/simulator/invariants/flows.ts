@@ -1,5 +1,5 @@
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
-import type { Child } from '../../../src/shared/protocol/rest/flow-schemas.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import type { Child } from 'dmq-wire/rest/flow-schemas'
 import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 

@@ -1,4 +1,4 @@
-import type { JobStatus } from '../../../src/shared/protocol/rest/status-schemas.ts'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { excused } from '../excuses.ts'
 import type { Status } from '../job-internals.ts'
 import type { CommittedRecords } from './brokers-outcomes.ts'

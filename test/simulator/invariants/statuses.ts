@@ -1,5 +1,5 @@
-import type { JobEvent } from '../../../src/shared/protocol/rest/job-read-schemas.ts'
-import type { JobStatus } from '../../../src/shared/protocol/rest/status-schemas.ts'
+import type { JobEvent } from 'dmq-wire/rest/job-read-schemas'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { excused } from '../excuses.ts'
 import { violated } from './violation.ts'
 

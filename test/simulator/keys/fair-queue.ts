@@ -1,5 +1,5 @@
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import { KeyInvariants, type KeyPlan } from '../invariants/keys.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Client } from '../queues/queue-calls.ts'

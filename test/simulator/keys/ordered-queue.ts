@@ -1,5 +1,5 @@
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
-import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { KafkaClient } from '../clients/kafka-client.ts'
 import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'

@@ -40,7 +40,7 @@ export const STEPS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a job that is failed alone gets the outcome of its batch',
-    'src/clients/queue-library/batch.ts',
+    'packages/dmq-queue/src/batch.ts',
     "if ('error' in outcome) throw outcome.error",
     "if ('error' in ofAll) throw ofAll.error",
   ),

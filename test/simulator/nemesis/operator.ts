@@ -1,6 +1,6 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import type { MemberChange } from '../../../src/metadata-node/raft/input.ts'
 import { type Configuration, membersOf } from '../../../src/metadata-node/raft/voters.ts'
-import { DmqError } from '../../../src/shared/base/errors.ts'
 import { addressOf } from '../cluster/cluster.ts'
 import type { Machine } from '../cluster/machine.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'

@@ -1,7 +1,7 @@
 // Changes of many jobs, which take several requests. Each ends at the first request that fails.
 
-import type { ChangedJobs, ChangeJobsBody } from '../../../src/shared/protocol/rest/bulk-schemas.ts'
-import type { Redriven } from '../../../src/shared/protocol/rest/letter-schemas.ts'
+import type { ChangedJobs, ChangeJobsBody } from 'dmq-wire/rest/bulk-schemas'
+import type { Redriven } from 'dmq-wire/rest/letter-schemas'
 import type { BrokerRun } from '../brokers/run.ts'
 import { violated } from '../invariants/violation.ts'
 import type { QueueCalls } from './queue-calls.ts'

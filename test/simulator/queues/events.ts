@@ -1,5 +1,5 @@
-import type { ChangedJob } from '../../../src/shared/protocol/rest/one-job-schemas.ts'
-import type { QueueView } from '../../../src/shared/protocol/rest/queue-view-schemas.ts'
+import type { ChangedJob } from 'dmq-wire/rest/one-job-schemas'
+import type { QueueView } from 'dmq-wire/rest/queue-view-schemas'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
 import { DeliveryInvariants, lettersIn } from '../invariants/deliveries.ts'

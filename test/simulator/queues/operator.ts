@@ -1,6 +1,6 @@
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { ChangedJob } from 'dmq-wire/rest/one-job-schemas'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
-import type { ChangedJob } from '../../../src/shared/protocol/rest/one-job-schemas.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import type { JobLogInvariants } from '../invariants/job-log.ts'

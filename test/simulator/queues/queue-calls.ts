@@ -1,5 +1,5 @@
-import type { Change, ChangeResult } from '../../../src/shared/protocol/rest/job-change-schemas.ts'
-import type { ReceivedJob } from '../../../src/shared/protocol/rest/job-schemas.ts'
+import type { Change, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import type { BrokerRun } from '../brokers/run.ts'

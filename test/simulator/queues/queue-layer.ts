@@ -1,4 +1,4 @@
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
 import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'

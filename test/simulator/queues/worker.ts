@@ -1,10 +1,6 @@
-import { SCHEDULE_HEADERS } from '../../../src/shared/protocol/kafka/schedule-headers.ts'
-import { PREFER_PARTIAL } from '../../../src/shared/protocol/rest/job-limits.ts'
-import type {
-  AcknowledgeAnswer,
-  AcknowledgeBody,
-  ReceivedJob,
-} from '../../../src/shared/protocol/rest/job-schemas.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { PREFER_PARTIAL } from 'dmq-wire/rest/job-limits'
+import type { AcknowledgeAnswer, AcknowledgeBody, ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { Chance } from '../../harness/chance.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { excused } from '../excuses.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../src/shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../../src/shared/metadata/schemas-topic.ts'
 import type { SchemaVersion } from '../../../src/shared/protocol/rest/registry-schemas.ts'
 import type { Registry } from '../../../src/storage-node/registry/registry.ts'

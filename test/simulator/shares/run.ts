@@ -1,5 +1,5 @@
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import { countHosts } from '../../../src/shared/base/hosts.ts'
-import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import type { Chance } from '../../harness/chance.ts'

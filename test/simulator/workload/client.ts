@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Committed } from '../../../src/metadata-node/consensus/proposals.ts'
-import { DmqError } from '../../../src/shared/base/errors.ts'
 import type { Applied } from '../../../src/shared/metadata/metadata.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { Machine } from '../cluster/machine.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
-import { connect, type Job, Reject } from '../../../src/clients/queue-library/index.ts'
+import { connect, type Job, Reject } from '../../../packages/dmq-queue/src/index.ts'
 import { Chance } from '../../harness/chance.ts'
 import { Cluster } from '../../harness/cluster.ts'
 import { asRoot, mountSmallDisk } from '../../harness/small-disk.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as work } from 'node:timers/promises'
-import { connect, WaitFor } from '../../../src/clients/queue-library/index.ts'
+import { connect, WaitFor } from '../../../packages/dmq-queue/src/index.ts'
 import { Cluster } from '../../harness/cluster.ts'
 import { until } from '../../harness/until.ts'
 

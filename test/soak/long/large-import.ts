@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { connect, type Job } from '../../../src/clients/queue-library/index.ts'
+import { connect, type Job } from '../../../packages/dmq-queue/src/index.ts'
 import { sampleOf, scrape } from '../../harness/exposition-format.ts'
 import { clientOf } from '../../harness/kafka/kafkajs.ts'
 import { fence, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FatalError } from 'dmq-wire/base/errors'
 import { type MirrorOptions, prepareMirror } from '../../../src/server/metadata/mirror.ts'
-import { FatalError } from '../../../src/shared/base/errors.ts'
 
 const NOTHING: MirrorOptions = {
   mirror: null,

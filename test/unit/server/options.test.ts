@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { FatalError } from 'dmq-wire/base/errors'
 import { OPTIONS, type OptionName, type OptionSpec } from '../../../src/server/options/options.ts'
 import { readOptions } from '../../../src/server/options/read-options.ts'
-import { FatalError } from '../../../src/shared/base/errors.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-options-'))
 after(() => rmSync(home, { recursive: true }))

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isEveryAddress } from 'dmq-wire/base/node-address'
 import { placeOf } from '../../../src/server/machine/place.ts'
 import { readOptions } from '../../../src/server/options/read-options.ts'
-import { isEveryAddress } from '../../../src/shared/base/node-address.ts'
 import { spaceIn } from '../../../src/shared/io/disk-space.ts'
 
 test('a server finds its id by its name', () => {

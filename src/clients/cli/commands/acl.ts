@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { aclCommand } from '../../../shared/security/acl-commands.ts'
 import { adminOptions } from '../security/admin-options.ts'

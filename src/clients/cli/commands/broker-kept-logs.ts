@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { httpUrl } from '../../../shared/base/node-address.ts'
+import { httpUrl } from 'dmq-wire/base/node-address'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import type { KeptLogList } from '../../../shared/protocol/rest/log-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

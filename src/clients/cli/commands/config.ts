@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { printable } from '../../../shared/base/printable.ts'
+import { printable } from 'dmq-wire/base/printable'
 import type { ConfigsView } from '../../../shared/protocol/rest/config-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'

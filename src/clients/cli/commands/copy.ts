@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { timeIn as dayIn } from '../../../shared/base/time-text.ts'
+import { timeIn as dayIn } from 'dmq-wire/base/time-text'
 import { amount, duration, wholeNumber } from '../arguments.ts'
 import type { CredentialFlags } from '../login/credentials.ts'
 import { tlsOptions } from '../session.ts'

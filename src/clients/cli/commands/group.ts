@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
-import { printable } from '../../../shared/base/printable.ts'
-import { timeIn } from '../../../shared/base/time-text.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { printable } from 'dmq-wire/base/printable'
+import { timeIn } from 'dmq-wire/base/time-text'
 import type {
   GroupList,
   GroupView,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { PHASES_OF, STATE_FILTERS, type StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { PHASES_OF, STATE_FILTERS, type StateFilter } from 'dmq-wire/rest/job-phases'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import { hiddenJobsText } from '../../../shared/protocol/rest/texts/hidden-jobs.ts'
 import { wholeNumber } from '../arguments.ts'
 import { filterIn, filterOptions, STATE_WORDS, stateOption } from '../queues/job-filter.ts'

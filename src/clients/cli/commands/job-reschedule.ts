@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
-import { printable } from '../../../shared/base/printable.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
-import { moveJob } from '../../../shared/protocol/rest/client/move-job.ts'
+import { printable } from 'dmq-wire/base/printable'
+import { timeText } from 'dmq-wire/base/time-text'
+import { moveJob } from 'dmq-wire/rest/client/move-job'
 import { inSchedule, onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import { type ScheduleFlags, timeOptions } from '../records/scheduled-lines.ts'
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
+import type { BodyOf } from 'dmq-wire/rest/route'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { ElectionsAnswer } from '../../../shared/protocol/rest/move-schemas.ts'
-import type { BodyOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { partitionNames } from '../partition-name.ts'
 import { inOurWords } from '../remedies.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import { counted } from 'dmq-wire/base/counted'
 import type { Static } from 'typebox'
-import { counted } from '../../../shared/base/counted.ts'
 import type { PlanBody, PlanSchema } from '../../../shared/protocol/rest/history-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'

@@ -1,20 +1,15 @@
 import { type Command, Option } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
-import {
-  KEY_ORDERS,
-  type KeysAsked,
-  type KeyView,
-  type SetKeyBody,
-} from '../../../shared/protocol/rest/key-schemas.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { keyInRequest } from 'dmq-wire/rest/key-in-request'
+import { KEY_ORDERS, type KeysAsked, type KeyView, type SetKeyBody } from 'dmq-wire/rest/key-schemas'
 import {
   KEY_SETTING_FLAGS,
   KEY_SETTINGS,
   keySettingsText,
   keyStopText,
   NO_KEYS,
-} from '../../../shared/protocol/rest/texts/key-text.ts'
-import { keyInRequest } from '../../queue-library/key-in-request.ts'
+} from 'dmq-wire/rest/texts/key-text'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
 import { age, cell, ID_LENGTH } from '../queues/queue-texts.ts'

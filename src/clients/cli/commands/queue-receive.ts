@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import type { AcknowledgeBody, ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { duration, wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import { filterIn, filterOptions } from '../queues/job-filter.ts'
 import { countByReason, takeDead } from '../queues/many-jobs.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'

@@ -1,19 +1,15 @@
 import { type Command, Option } from 'commander'
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { counted } from '../../../shared/base/counted.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { counted } from 'dmq-wire/base/counted'
+import { printable } from 'dmq-wire/base/printable'
+import { flowSentences } from 'dmq-wire/rest/client/change-all'
+import { keyed } from 'dmq-wire/rest/client/keyed-request'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import type { CreatedQueue, CreateQueueBody, SparedTopic } from 'dmq-wire/rest/queue-schemas'
+import { requestOf } from 'dmq-wire/rest/request'
 import { durationText } from '../../../shared/base/duration.ts'
-import { printable } from '../../../shared/base/printable.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { OF_BULLMQ } from '../../../shared/metadata/share-config.ts'
-import { flowSentences } from '../../../shared/protocol/rest/client/change-all.ts'
-import { keyed } from '../../../shared/protocol/rest/client/keyed-request.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
-import type {
-  CreatedQueue,
-  CreateQueueBody,
-  SparedTopic,
-} from '../../../shared/protocol/rest/queue-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName } from '../arguments.ts'
 import { configEntry } from '../config-entry.ts'

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import type { Measure } from '../../../shared/base/units.ts'
-import { measureOf } from '../../../shared/base/units.ts'
+import type { Measure } from 'dmq-wire/base/units'
+import { measureOf } from 'dmq-wire/base/units'
 import type { QuotasView } from '../../../shared/protocol/rest/quota-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount } from '../arguments.ts'

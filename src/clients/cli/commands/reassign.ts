@@ -1,11 +1,11 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { counted } from 'dmq-wire/base/counted'
+import { timeText } from 'dmq-wire/base/time-text'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { Static } from 'typebox'
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import type { CopyList } from '../../../shared/protocol/rest/log-schemas.ts'
 import type {
   MoveThrottleState,

@@ -1,11 +1,11 @@
 // The commands that take access away, and give it back.
 
 import type { Command } from 'commander'
-import { FatalError } from '../../../shared/base/errors.ts'
-import { printable } from '../../../shared/base/printable.ts'
-import { withHome } from '../../../shared/io/text-file.ts'
-import { certificatesIn } from '../../../shared/io/tls/certificate-set.ts'
-import { readPem } from '../../../shared/io/tls/certificates.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { printable } from 'dmq-wire/base/printable'
+import { withHome } from 'dmq-wire/io/text-file'
+import { certificatesIn } from 'dmq-wire/io/tls/certificate-set'
+import { readPem } from 'dmq-wire/io/tls/certificates'
 import { keyIdOf, namesOf } from '../../../shared/io/tls/peer.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { nodesIn } from '../../../shared/security/certificate-names.ts'

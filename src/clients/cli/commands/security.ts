@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { timeText } from 'dmq-wire/base/time-text'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { SecurityView } from '../../../shared/protocol/rest/security-schemas.ts'
 import { modeText, STEPS } from '../../../shared/security/mode.ts'

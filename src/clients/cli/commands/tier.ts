@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'

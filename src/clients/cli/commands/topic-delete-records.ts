@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { amountIn } from '../../../shared/base/units.ts'
-import type { DeletedRecords } from '../../../shared/protocol/rest/record-schemas.ts'
+import { amountIn } from 'dmq-wire/base/units'
+import type { DeletedRecords } from 'dmq-wire/rest/record-schemas'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
 import { StorageNodes } from '../records/storage-nodes.ts'

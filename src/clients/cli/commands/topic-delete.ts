@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
-import { FatalError, nullIfRefused } from '../../../shared/base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { FatalError, nullIfRefused } from 'dmq-wire/base/errors'
 import { queueTopicOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

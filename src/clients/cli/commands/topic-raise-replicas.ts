@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { counted } from '../../../shared/base/counted.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { printable } from '../../../shared/base/printable.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
+import { printable } from 'dmq-wire/base/printable'
+import { timeText } from 'dmq-wire/base/time-text'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { TransactionView } from '../../../shared/protocol/rest/transaction-schemas.ts'

@@ -1,7 +1,7 @@
 // What `--from` and `--to` name, and the mistakes that show in the command line alone.
 
+import { nodeUrl, plainHost } from 'dmq-wire/base/node-address'
 import { bucketIn } from '../../../shared/base/bucket-address.ts'
-import { nodeUrl, plainHost } from '../../../shared/base/node-address.ts'
 import { givenConfigFault } from '../../copy/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 

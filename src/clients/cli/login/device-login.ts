@@ -1,5 +1,5 @@
-import { FatalError } from '../../../shared/base/errors.ts'
-import { printable } from '../../../shared/base/printable.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { printable } from 'dmq-wire/base/printable'
 import { sleep } from '../../../shared/io/clock.ts'
 import { nodeClock } from '../../../shared/io/node-clock.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

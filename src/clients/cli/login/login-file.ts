@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { FatalError, lineOf } from '../../../shared/base/errors.ts'
+import { FatalError, lineOf } from 'dmq-wire/base/errors'
+import { requireTextFile, withHome } from 'dmq-wire/io/text-file'
 import { LOCAL_KEY_FILE } from '../../../shared/io/cluster-key-file.ts'
 import { nodeDisk, removeFile } from '../../../shared/io/node-disk.ts'
-import { requireTextFile, withHome } from '../../../shared/io/text-file.ts'
 
 /** File in which `dmq up --secure` leaves the login of its administrator. */
 export const LOCAL_LOGIN_FILE = '.dmq/login.json'

@@ -1,10 +1,10 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { decodeText } from '../../../shared/base/decode-text.ts'
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
-import { printable } from '../../../shared/base/printable.ts'
-import { requireTextFile } from '../../../shared/io/text-file.ts'
+import { decodeText } from 'dmq-wire/base/decode-text'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
+import { printable } from 'dmq-wire/base/printable'
+import { requireTextFile } from 'dmq-wire/io/text-file'
 
 /** Reads a password from a file, from a pipe, or unseen from the terminal. It is never an argument: other users of the machine see those. */
 export async function readPassword(file: string | undefined, prompt: string, isNew = false): Promise<string> {

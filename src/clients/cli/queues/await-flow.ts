@@ -1,5 +1,5 @@
-import { awaitFlow } from '../../../shared/protocol/rest/client/await-flow.ts'
-import type { AwaitedFlow } from '../../../shared/protocol/rest/pending-schemas.ts'
+import { awaitFlow } from 'dmq-wire/rest/client/await-flow'
+import type { AwaitedFlow } from 'dmq-wire/rest/pending-schemas'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 

@@ -1,14 +1,14 @@
 // Retries, removes or purges all jobs that match.
 
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import {
   type Change,
   type ChangeSums,
   changeAll,
   NOTHING_CHANGED,
   unreadSentence,
-} from '../../../shared/protocol/rest/client/change-all.ts'
-import { asFailure } from '../../../shared/protocol/rest/client/request-failed.ts'
+} from 'dmq-wire/rest/client/change-all'
+import { asFailure } from 'dmq-wire/rest/client/request-failed'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 import { onceApplied } from './await-flow.ts'

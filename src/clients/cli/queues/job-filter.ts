@@ -1,8 +1,8 @@
 // The options that choose jobs.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
-import { keyInRequest } from '../../queue-library/key-in-request.ts'
+import { keyInRequest } from 'dmq-wire/rest/key-in-request'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 
 export const STATE_WORDS = 'delayed: scheduled and retrying; active: running; failed: dead'
 

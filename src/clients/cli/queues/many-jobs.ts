@@ -1,10 +1,10 @@
 // Calls that take many requests, since one covers only some of a queue's jobs.
 
-import type { StateFilter } from '../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter, Redriven } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { JobPage } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
-import type { BodyOf, Sendable } from '../../../shared/protocol/rest/route.ts'
+import type { StateFilter } from 'dmq-wire/rest/job-phases'
+import type { DeadFilter, Redriven } from 'dmq-wire/rest/letter-schemas'
+import type { JobPage } from 'dmq-wire/rest/one-job-schemas'
+import { countAllReasons, redriveAll } from 'dmq-wire/rest/queue-counts'
+import type { BodyOf, Sendable } from 'dmq-wire/rest/route'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Session } from '../session.ts'
 import { onceApplied } from './await-flow.ts'

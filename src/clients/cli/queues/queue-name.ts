@@ -1,6 +1,6 @@
-import { escapedDisplayName } from '../../../shared/base/bullmq-names.ts'
+import { escapedDisplayName } from 'dmq-wire/base/bullmq-names'
+import { asFailure, RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
-import { asFailure, RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 
 /** A name that the caller may not know of is as good as none. */

@@ -5,7 +5,7 @@ import {
   purposeOf,
   type Setting,
   type SettingValue,
-} from '../../../shared/base/queue-settings.ts'
+} from 'dmq-wire/base/queue-settings'
 import { amount } from '../arguments.ts'
 
 const NUMBERS = {

@@ -1,13 +1,13 @@
 // The lines of `dmq job send`, as a queue takes them.
 
 import { randomUUID } from 'node:crypto'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
-import { ChangeWriter } from '../../../shared/protocol/rest/client/change-writer.ts'
-import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/client/ticket-writer.ts'
-import { idRuleOf } from '../../../shared/protocol/rest/id-rule.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { ChangeWriter } from 'dmq-wire/rest/client/change-writer'
+import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/ticket-writer'
+import { idRuleOf } from 'dmq-wire/rest/id-rule'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import { NAME_HEADER } from 'dmq-wire/rest/status-limits'
 import type { LineStore } from './record-sender.ts'
 import { isScheduled, type ScheduleFlags } from './scheduled-lines.ts'
 

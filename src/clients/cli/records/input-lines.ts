@@ -1,6 +1,6 @@
-import { encodingOf, textDecoder } from '../../../shared/base/decode-text.ts'
+import { encodingOf, textDecoder } from 'dmq-wire/base/decode-text'
+import { WRITE_BYTES_MAX } from 'dmq-wire/rest/record-writes'
 import { LineSplitter } from '../../../shared/base/line-splitter.ts'
-import { WRITE_BYTES_MAX } from '../../../shared/protocol/rest/record-writes.ts'
 
 /** A line waits so long for others. */
 const LINGER_MS = 20

@@ -1,8 +1,8 @@
-import { HAS_ZERO_BYTES, withoutBom } from '../../../shared/base/decode-text.ts'
-import { isJson } from '../../../shared/base/json-text.ts'
-import { timeLike } from '../../../shared/base/time-text.ts'
-import { contentOf, parseRecordLine } from '../../../shared/protocol/rest/record-line.ts'
-import type { NewRecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import { HAS_ZERO_BYTES, withoutBom } from 'dmq-wire/base/decode-text'
+import { isJson } from 'dmq-wire/base/json-text'
+import { timeLike } from 'dmq-wire/base/time-text'
+import { contentOf, parseRecordLine } from 'dmq-wire/rest/record-line'
+import type { NewRecordLine } from 'dmq-wire/rest/record-schemas'
 
 const CR = 0x0d
 

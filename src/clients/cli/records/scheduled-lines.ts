@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { delayIn, dueTimeIn } from 'dmq-wire/base/due-time'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { LineReader } from './line-records.ts'
 
 /** `delay`: milliseconds. `at`: epoch milliseconds. */

@@ -1,6 +1,6 @@
 // Shows what a change of configs would delete at once, before it is made.
 
-import { FatalError, nullIfRefused } from '../../../shared/base/errors.ts'
+import { FatalError, nullIfRefused } from 'dmq-wire/base/errors'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import {
   brokerNameOf,

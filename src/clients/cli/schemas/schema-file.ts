@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { FatalError } from '../../../shared/base/errors.ts'
-import { requireTextFile } from '../../../shared/io/text-file.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { requireTextFile } from 'dmq-wire/io/text-file'
 import {
   type Reference,
   SCHEMA_TYPES,

@@ -1,5 +1,5 @@
-import { hostPort, servedUrl } from '../../../shared/base/node-address.ts'
-import { shellWord } from '../../../shared/base/shell-word.ts'
+import { hostPort, servedUrl } from 'dmq-wire/base/node-address'
+import { shellWord } from 'dmq-wire/base/shell-word'
 import type { SecurityView } from '../../../shared/protocol/rest/security-schemas.ts'
 
 export type ClientLogin = {

@@ -1,13 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { nullIfRefused } from '../../../shared/base/errors.ts'
+import { nullIfRefused } from 'dmq-wire/base/errors'
+import type { Acl, Operation, ResourceType } from 'dmq-wire/security/acl'
+import { CLUSTER_NAME, EVERY, OPERATIONS, typeText } from 'dmq-wire/security/acl'
+import { ROLE, USER } from 'dmq-wire/security/caller'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
 import { topicsOfQueues } from '../../../shared/protocol/rest/client/topics-of-queues.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { Acl, Operation, ResourceType } from '../../../shared/security/acl.ts'
-import { CLUSTER_NAME, EVERY, OPERATIONS, typeText } from '../../../shared/security/acl.ts'
 import { hostFault } from '../../../shared/security/acl-host.ts'
 import { allowing, applicationAcls } from '../../../shared/security/application-acls.ts'
-import { ROLE, USER } from '../../../shared/security/caller.ts'
 import { table } from '../table.ts'
 
 /** Names of resources. One that ends with `*` is a prefix. */

@@ -1,6 +1,6 @@
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { SERVED_FROM } from '../../../shared/metadata/features.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServerView } from '../../../shared/protocol/rest/server-schemas.ts'
 import { leaderView } from '../quorum-read.ts'

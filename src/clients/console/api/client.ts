@@ -1,15 +1,10 @@
-import { bodyIn } from '../../../shared/base/body-text.ts'
-import { exchange, type NodeOptions, type Sent, sentOf } from '../../../shared/protocol/rest/client/call.ts'
-import { RequestFailed, refused } from '../../../shared/protocol/rest/client/request-failed.ts'
-import type { QueueParams } from '../../../shared/protocol/rest/job-schemas.ts'
-import type { Parts } from '../../../shared/protocol/rest/request.ts'
-import {
-  type PartsArgument,
-  type RestAnswer,
-  type RestRequest,
-  requestOf,
-} from '../../../shared/protocol/rest/request.ts'
-import type { AnswerOf, QueryOf, Route } from '../../../shared/protocol/rest/route.ts'
+import { bodyIn } from 'dmq-wire/base/body-text'
+import { exchange, type NodeOptions, type Sent, sentOf } from 'dmq-wire/rest/client/call'
+import { RequestFailed, refused } from 'dmq-wire/rest/client/request-failed'
+import type { QueueParams } from 'dmq-wire/rest/job-schemas'
+import type { Parts } from 'dmq-wire/rest/request'
+import { type PartsArgument, type RestAnswer, type RestRequest, requestOf } from 'dmq-wire/rest/request'
+import type { AnswerOf, QueryOf, Route } from 'dmq-wire/rest/route'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { isGiven } from '../text/given.ts'
 

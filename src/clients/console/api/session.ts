@@ -1,5 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { RightsView } from '../../../shared/protocol/rest/overview-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { Store, useStore } from '../state/store.ts'
 import { API, apiErrorOf, authorizeWith, FORWARD, read, send, write } from './client.ts'

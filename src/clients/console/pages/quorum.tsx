@@ -1,5 +1,5 @@
+import { withoutScheme } from 'dmq-wire/base/node-address'
 import type { VNode } from 'preact'
-import { withoutScheme } from '../../../shared/base/node-address.ts'
 import type { QuorumOverview } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { useOverview } from '../api/feed.ts'
 import { Command, Facts, Mark, Time, Title } from '../parts/basics.tsx'

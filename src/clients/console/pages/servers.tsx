@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
-import { printable } from '../../../shared/base/printable.ts'
 import type { ServersView } from '../../../shared/protocol/rest/server-schemas.ts'
 
 export function Servers({ view: { verdict, advice } }: { readonly view: ServersView }): VNode {

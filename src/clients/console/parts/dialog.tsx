@@ -1,7 +1,7 @@
+import { printable } from 'dmq-wire/base/printable'
+import type { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { ComponentChildren, VNode } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { printable } from '../../../shared/base/printable.ts'
-import type { RequestFailed } from '../../../shared/protocol/rest/client/request-failed.ts'
 import { apiErrorOf } from '../api/client.ts'
 import { Command, type Parent, Problem } from './basics.tsx'
 

@@ -1,6 +1,6 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { session } from '../api/session.ts'
 import { useRead } from '../api/use-read.ts'

@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
-import { printable } from '../../../shared/base/printable.ts'
 import { useOverview } from '../api/feed.ts'
 import { ANONYMOUS, logOut, useSession } from '../api/session.ts'
 import { Mark, Problem } from '../parts/basics.tsx'

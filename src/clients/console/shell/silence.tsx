@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
-import { printable } from '../../../shared/base/printable.ts'
 import { now, pulse, SILENT_MS } from '../api/feed.ts'
 import { Time } from '../parts/basics.tsx'
 import { useStore } from '../state/store.ts'

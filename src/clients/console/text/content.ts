@@ -1,6 +1,6 @@
+import { printable } from 'dmq-wire/base/printable'
+import type { Content, Decoded } from 'dmq-wire/rest/record-schemas'
 import { indented } from '../../../shared/base/indented-json.ts'
-import { printable } from '../../../shared/base/printable.ts'
-import type { Content, Decoded } from '../../../shared/protocol/rest/record-schemas.ts'
 
 export const READINGS = ['auto', 'text', 'hex'] as const
 export type Reading = (typeof READINGS)[number]

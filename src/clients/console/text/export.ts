@@ -1,4 +1,4 @@
-import type { Content, RecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { Content, RecordLine } from 'dmq-wire/rest/record-schemas'
 import { contentToShow } from './content.ts'
 import { dateText } from './times.ts'
 

@@ -1,4 +1,4 @@
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { Bucket, Guard } from '../../../shared/io/bucket.ts'
 import { type Clock, sleep, type Timer } from '../../../shared/io/clock.ts'
 import { LockLost } from '../patience.ts'

@@ -1,6 +1,6 @@
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { AsyncFile } from '../../../shared/io/async-disk.ts'
 import { type Bucket, BucketError, type Precondition, type Upload } from '../../../shared/io/bucket.ts'
 import { sleep } from '../../../shared/io/clock.ts'

@@ -1,4 +1,4 @@
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 
 /** A part of the backup cannot be read, and no log is known to be damaged. All else goes on. */
 export class Unreadable extends FatalError {}

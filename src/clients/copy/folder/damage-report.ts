@@ -1,6 +1,6 @@
 // `--verify` reads everything, and a backup only a part. This file tells the backup where to look. It is not part of the
 // manifest, because `--verify` takes no lock.
-import { isExplained, messageOf } from '../../../shared/base/errors.ts'
+import { isExplained, messageOf } from 'dmq-wire/base/errors'
 import { Later } from '../patience.ts'
 import type { BackupStore } from './backup-store.ts'
 

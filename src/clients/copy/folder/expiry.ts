@@ -1,8 +1,8 @@
 // What `--keep` deletes, and how it says so.
 
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { timeText } from 'dmq-wire/base/time-text'
 import { sizeText } from '../../../shared/base/size-text.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import { type Config, nameOf, rangeText } from '../ends.ts'
 import { isCompacted } from '../topic-plan.ts'
 import type { Located } from './file-pages.ts'

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../shared/base/bounded-map.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'
 import { type BackupStore, nullIfUnreadable, Unreadable } from './backup-store.ts'

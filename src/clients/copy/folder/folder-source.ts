@@ -1,4 +1,4 @@
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import {

@@ -1,4 +1,4 @@
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'

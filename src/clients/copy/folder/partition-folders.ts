@@ -1,6 +1,6 @@
 // Where the files of a partition lie. A backup may move to another system, so every folder has a name that all systems keep apart.
 
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { fileIdentity, withoutDeviceName } from '../../../shared/base/file-names.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import type { UserBackup } from '../../../shared/protocol/rest/user-backup-schemas.ts'
 import type { BackupStore } from './backup-store.ts'
 import { fieldsIn } from './manifest.ts'

@@ -6,8 +6,8 @@
 //
 // Batches within `--keep` replace nothing, so a restore up to any time among them has the schedule as it was then.
 
+import { timeText } from 'dmq-wire/base/time-text'
 import { sizeText } from '../../../shared/base/size-text.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { lastOffsetOf, recordCountOf, timeOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { type Config, nameOf } from '../ends.ts'

@@ -1,4 +1,4 @@
-import { FatalError } from '../../../shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { batchContentFault } from '../../../shared/protocol/kafka/batch-content.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { nameOf, rangeText } from '../ends.ts'

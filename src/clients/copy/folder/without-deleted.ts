@@ -1,4 +1,4 @@
-import { timeText } from '../../../shared/base/time-text.ts'
+import { timeText } from 'dmq-wire/base/time-text'
 import type { DeletedRecords, Deletion } from '../../../shared/metadata/deletions.ts'
 import { batchPart, covers } from '../../../shared/protocol/kafka/copied-batches.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'

@@ -1,4 +1,5 @@
-import { commandLine } from '../../../shared/base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { type Acl, OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from 'dmq-wire/security/acl'
 import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
 import { TIMING_CONFIG } from '../../../shared/metadata/group-timing.ts'
 import { MIN_INSYNC } from '../../../shared/metadata/min-isr.ts'
@@ -7,13 +8,6 @@ import { describeClientQuotas } from '../../../shared/protocol/kafka/apis/client
 import { describeConfigs, RESOURCE, SOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { BACKUP_FACTS, type BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import {
-  type Acl,
-  OPERATIONS,
-  PATTERN_TYPES,
-  PERMISSIONS,
-  RESOURCE_TYPES,
-} from '../../../shared/security/acl.ts'
 import { aclCommand } from '../../../shared/security/acl-commands.ts'
 import type { KafkaClient } from './client.ts'
 

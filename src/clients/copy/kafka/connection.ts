@@ -1,6 +1,6 @@
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
+import { isUntrusted } from 'dmq-wire/base/network-errors'
 import type { Loan } from '../../../shared/base/memory-pool.ts'
-import { isUntrusted } from '../../../shared/base/network-errors.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { Address, DialForeign } from '../../../shared/io/foreign-socket.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'

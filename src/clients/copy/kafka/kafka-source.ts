@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Loan } from '../../../shared/base/memory-pool.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'

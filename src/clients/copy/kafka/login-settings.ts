@@ -1,7 +1,7 @@
-import { FatalError } from '../../../shared/base/errors.ts'
-import { withHome } from '../../../shared/io/text-file.ts'
-import { certificatesIn, keyIn } from '../../../shared/io/tls/certificate-set.ts'
-import { readPem } from '../../../shared/io/tls/certificates.ts'
+import { FatalError } from 'dmq-wire/base/errors'
+import { withHome } from 'dmq-wire/io/text-file'
+import { certificatesIn, keyIn } from 'dmq-wire/io/tls/certificate-set'
+import { readPem } from 'dmq-wire/io/tls/certificates'
 
 export type LoginSettings = {
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string } | null

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { hostIdOf, type OnHost } from '../../../shared/base/hosts.ts'
 import { BROKERS_SHARE_HOSTS, levelOf } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

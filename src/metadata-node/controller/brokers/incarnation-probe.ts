@@ -1,8 +1,8 @@
-import { isRefused } from '../../../shared/base/network-errors.ts'
-import { httpUrl } from '../../../shared/base/node-address.ts'
+import { isRefused } from 'dmq-wire/base/network-errors'
+import { httpUrl } from 'dmq-wire/base/node-address'
+import { callNode } from 'dmq-wire/rest/client/call'
 import type { HttpSender } from '../../../shared/io/http-client.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
-import { callNode } from '../../../shared/protocol/rest/client/call.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 
 const PROBE_TIMEOUT_MS = 1_000

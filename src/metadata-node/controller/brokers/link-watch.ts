@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { BrokerLink, BrokerLinks } from './broker-links.ts'
 

@@ -1,3 +1,4 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { originalReplicas } from '../../../shared/metadata/reassignment.ts'
@@ -5,7 +6,6 @@ import { awaitsReplicas, isFromSnapshot } from '../../../shared/metadata/recover
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import { LOGS_MAX } from '../../../shared/protocol/rest/log-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { askStorage, type StorageAsker } from '../../node/storage-requests.ts'
 import type { LogReport, RecoveryCase } from './recovery-verdict.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { sleep } from '../../../shared/io/clock.ts'
 import type { ReplicasChange } from '../../../shared/metadata/commands/alter-replicas.ts'

@@ -1,7 +1,7 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { Timer } from '../../../shared/io/clock.ts'
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'
 import { SEARCHES_MAX } from '../../../shared/protocol/rest/log-traces.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { askStorage } from '../../node/storage-requests.ts'
 import { ownWrite } from '../proposer.ts'

@@ -1,4 +1,4 @@
-import { DmqError, remedied } from '../../../shared/base/errors.ts'
+import { DmqError, remedied } from 'dmq-wire/base/errors'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { inSteps } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'

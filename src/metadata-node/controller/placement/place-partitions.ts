@@ -1,5 +1,5 @@
-import { counted } from '../../../shared/base/counted.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { DmqError } from 'dmq-wire/base/errors'
 import { countHosts } from '../../../shared/base/hosts.ts'
 import { dealInHosts } from './deal-in-hosts.ts'
 import { hostMembers, hostNumbers } from './host-numbers.ts'

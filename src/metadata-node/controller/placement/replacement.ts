@@ -1,5 +1,5 @@
+import { counted } from 'dmq-wire/base/counted'
 import { assert } from '../../../shared/base/assert.ts'
-import { counted } from '../../../shared/base/counted.ts'
 import { hostNumbers } from './host-numbers.ts'
 import { rackNumbers } from './racks.ts'
 import { TopicShares } from './topic-shares.ts'

@@ -1,4 +1,4 @@
-import { commandLine } from '../../../shared/base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
 
 /** Advice that knows which of its parts are commands, so that the console can set them as code. No name of a user can pose as one. */
 export class Advice {

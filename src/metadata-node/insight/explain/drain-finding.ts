@@ -1,5 +1,5 @@
-import { counted } from '../../../shared/base/counted.ts'
-import { drainStateText, neededText } from '../../../shared/protocol/rest/texts/drain-text.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { drainStateText, neededText } from 'dmq-wire/rest/texts/drain-text'
 import type { DrainReport } from '../servers/drain-state.ts'
 import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'

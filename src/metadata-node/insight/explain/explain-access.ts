@@ -1,9 +1,9 @@
+import type { Acl, Operation } from 'dmq-wire/security/acl'
+import { CLUSTER_NAME, needText } from 'dmq-wire/security/acl'
+import { ANONYMOUS, USER } from 'dmq-wire/security/caller'
 import type { AccessParts } from '../../../shared/security/access.ts'
-import type { Acl, Operation } from '../../../shared/security/acl.ts'
-import { CLUSTER_NAME, needText } from '../../../shared/security/acl.ts'
 import { aclCommand, aclFor } from '../../../shared/security/acl-commands.ts'
 import { authorize, verdictText } from '../../../shared/security/authorizer.ts'
-import { ANONYMOUS, USER } from '../../../shared/security/caller.ts'
 import type { Finding } from './finding.ts'
 import { finding } from './finding.ts'
 

@@ -1,8 +1,8 @@
 // Why a parent has long waited for its children.
 
+import type { FlowJob } from 'dmq-wire/rest/flow-schemas'
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
 import { durationText } from '../../../shared/base/duration.ts'
-import type { FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import type { Finding } from './finding.ts'
 import { finding } from './finding.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { durationText } from '../../../shared/base/duration.ts'
 import type { Loss } from '../../../shared/protocol/rest/group-schemas.ts'
 import { advice, dmq } from './advice.ts'

@@ -1,10 +1,10 @@
 // Which keys of a queue fail, which have its backlog, and what holds them up.
 
+import { BLOCKED_MIN } from 'dmq-wire/rest/job-limits'
+import type { KEY_ORDERS, KeyList, KeyView } from 'dmq-wire/rest/key-schemas'
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
+import { keyStopText } from 'dmq-wire/rest/texts/key-text'
 import { durationText } from '../../../shared/base/duration.ts'
-import { BLOCKED_MIN } from '../../../shared/protocol/rest/job-limits.ts'
-import type { KEY_ORDERS, KeyList, KeyView } from '../../../shared/protocol/rest/key-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import { keyStopText } from '../../../shared/protocol/rest/texts/key-text.ts'
 import { advice } from './advice.ts'
 import { LATE_MS } from './explain-queue.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'

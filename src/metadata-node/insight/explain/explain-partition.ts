@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
 import type { MinIsr } from '../../../shared/metadata/min-isr.ts'
 import { isMoving, isWaiting } from '../../../shared/metadata/reassignment.ts'

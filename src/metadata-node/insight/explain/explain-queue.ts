@@ -1,22 +1,17 @@
+import { timeText } from 'dmq-wire/base/time-text'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import type { FoundJob, OldestJobs } from 'dmq-wire/rest/one-job-schemas'
+import { isAtLimit, stuckKeyMsOf, unusualDeadIn, whyStopped } from 'dmq-wire/rest/queue-counts'
+import type { QueuePartition, QueueRow, QueueView } from 'dmq-wire/rest/queue-view-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { durationText } from '../../../shared/base/duration.ts'
-import { timeText } from '../../../shared/base/time-text.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import type { FoundJob, OldestJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import {
-  isAtLimit,
-  stuckKeyMsOf,
-  unusualDeadIn,
-  whyStopped,
-} from '../../../shared/protocol/rest/queue-counts.ts'
-import type { QueuePartition, QueueRow, QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
 import { andUnread, command, contentText, many, shownName } from './queue-words.ts'

@@ -1,8 +1,8 @@
 // What the explanation of a cluster says of its queues.
 
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { RankedFinding, State } from '../../../shared/protocol/rest/overview-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { advice, dmq } from './advice.ts'
 import { PARENT_LATE_MS, unsentFlows, waitingParent } from './explain-flow.ts'
 import { holdingDeadJobs } from './explain-keys.ts'

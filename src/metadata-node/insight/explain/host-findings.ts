@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { brokersOnHostOf, hostIdOf, replicasOnOneHost } from '../../../shared/base/hosts.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { waitingRows } from '../../../shared/metadata/missing-disks.ts'

@@ -1,5 +1,5 @@
-import { counted } from '../../../shared/base/counted.ts'
-import { httpUrl } from '../../../shared/base/node-address.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { httpUrl } from 'dmq-wire/base/node-address'
 import type { Service } from '../../../shared/io/services.ts'
 import type { QuorumOverview } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { votersOutside } from '../voters-outside.ts'

@@ -1,6 +1,6 @@
-import type { Flags } from '../../../shared/base/command-line.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { Flags } from 'dmq-wire/base/command-line'
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { type Advice, dmq } from './advice.ts'
 
 const KEY_LENGTH = 100

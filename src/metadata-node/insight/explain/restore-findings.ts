@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import {
   CLONES_KEEP_THEIR_TIERS,

@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Loss } from '../../../shared/protocol/rest/group-schemas.ts'
 import { isNearRetention } from '../../../shared/protocol/rest/near-retention.ts'

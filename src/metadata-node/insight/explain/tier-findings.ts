@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
 import { isAdopted, ownsBucket } from '../../../shared/metadata/tier.ts'

@@ -1,3 +1,4 @@
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
 import type {
   CoordinatedGroups,
   GroupFigures,
@@ -5,7 +6,6 @@ import type {
   TimeSums,
 } from '../../../shared/protocol/rest/figure-schemas.ts'
 import type { PositionsAnswer } from '../../../shared/protocol/rest/group-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 
 export type CommittedAt = { readonly topic: string; readonly partition: number; readonly offset?: number }
 export type Position = CommittedAt & {

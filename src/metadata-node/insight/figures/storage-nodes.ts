@@ -1,4 +1,4 @@
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import { requestOf } from 'dmq-wire/rest/request'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { StorageAsker } from '../../node/storage-requests.ts'
 import { askLeaders, askStorage } from '../../node/storage-requests.ts'

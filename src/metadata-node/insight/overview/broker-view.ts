@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import { lateForMs, latenessText } from '../../controller/brokers/lateness.ts'
 import { diskUsedPercent } from '../figures/disk-use.ts'

@@ -1,12 +1,12 @@
+import type { BrokerView } from 'dmq-wire/rest/broker-schemas'
+import { callNode } from 'dmq-wire/rest/client/call'
 import type { Service } from '../../../shared/io/services.ts'
-import { callNode } from '../../../shared/protocol/rest/client/call.ts'
 import type {
   ClusterFindings,
   Overview,
   QuorumOverview,
 } from '../../../shared/protocol/rest/overview-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { BrokerView } from '../../../shared/protocol/rest/schemas.ts'
 import type { ServersView } from '../../../shared/protocol/rest/server-schemas.ts'
 import type { Leadership } from '../../consensus/consensus.ts'
 import { Elections } from '../elections.ts'

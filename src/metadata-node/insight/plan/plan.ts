@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { type Clock, sleep } from '../../../shared/io/clock.ts'
 import { inSteps } from '../../../shared/io/in-steps.ts'
 import type { Rejection } from '../../../shared/metadata/decision.ts'

@@ -1,5 +1,5 @@
-import { counted } from '../../../shared/base/counted.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { DmqError } from 'dmq-wire/base/errors'
 import { brokersOnHostOf } from '../../../shared/base/hosts.ts'
 import type { ReplicasChange } from '../../../shared/metadata/commands/alter-replicas.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { type Clock, sleep } from '../../../shared/io/clock.ts'
 import { type Change, changedCount, changedRowsOf } from '../../../shared/metadata/change.ts'
 import type { Command } from '../../../shared/metadata/command.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { replicasOnOneHost } from '../../../shared/base/hosts.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { Intent } from '../../controller/proposer.ts'

@@ -1,8 +1,8 @@
 // How far a drain or a decommission is, and whether its broker can be stopped now.
 
+import type { DrainState } from 'dmq-wire/rest/texts/drain-text'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
-import type { DrainState } from '../../../shared/protocol/rest/texts/drain-text.ts'
 import { type DrainProgress, drainProgress, isCopiedAway } from '../../controller/moves/drain-progress.ts'
 import { asRegistered, type ResourcesOf } from '../../controller/placement/image-view.ts'
 import { type Harm, recordsAtStake } from './records-at-stake.ts'

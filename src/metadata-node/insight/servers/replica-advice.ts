@@ -1,4 +1,4 @@
-import { counted } from '../../../shared/base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { thinTopics, topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 

@@ -1,5 +1,5 @@
-import { counted } from '../../../shared/base/counted.ts'
-import { addressOf } from '../../../shared/base/node-address.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { addressOf } from 'dmq-wire/base/node-address'
 import type { Obstacle } from '../../../shared/protocol/rest/server-schemas.ts'
 import type { Status } from '../../raft/status.ts'
 import { votersOutside } from '../voters-outside.ts'

@@ -1,5 +1,5 @@
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { Row as AnyRow, PendingQuery, ReservedSql, Sql } from 'postgres'
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
 import { postgresOptions } from '../../../shared/io/postgres-options.ts'
 import { postgresAddress } from '../../../shared/io/postgres-url.ts'
 import type { LogRow, LogTable, LogWrite } from './log-table.ts'
@@ -25,7 +25,8 @@ const SCHEMA_LOCK = 0x446d51
 const PROBE_SECONDS = 2
 /** The server ends the connection of a machine that does not answer at all after this time. Its own default is over two hours. */
 const SILENCE_SECONDS = 60
-const LOCK_NOT_AVAILABLE = '55P03'
+/** Our `lock_timeout` ends the wait for a lock with the first code, and a shorter `statement_timeout` of the server with the second. */
+const WAIT_HAS_ENDED = ['55P03', '57014']
 
 /**
  * The log in a PostgreSQL table that all nodes may share; each has its own rows. One connection does everything, in order,
@@ -164,7 +165,7 @@ async function takeLock(sql: ReservedSql, nodeUuid: string): Promise<void> {
       SELECT pg_advisory_lock(hashtextextended(${nodeUuid}, 0))
       FROM set_config('lock_timeout', ${`${2 * PROBE_SECONDS}s`}, true)`
   } catch (error) {
-    if ((error as { code?: string }).code !== LOCK_NOT_AVAILABLE) throw error
+    if (!WAIT_HAS_ENDED.includes((error as { code: string }).code)) throw error
     throw new FatalError(
       `the log of data directory ${nodeUuid} is in use by another process; stop that process. If its machine has failed, PostgreSQL frees the log after ${SILENCE_SECONDS} s`,
     )

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { FatalError, messageOf } from 'dmq-wire/base/errors'
 import type { LogRow, LogTable, LogWrite } from './log-table.ts'
 
 const SCHEMA = `

@@ -1,6 +1,6 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { AnswerOf, Sendable } from 'dmq-wire/rest/route'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import type { AnswerOf, Sendable } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { heardAt } from '../../insight/overview/broker-view.ts'

@@ -1,5 +1,5 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { hostFault, hostPort, isEveryAddress } from '../../../shared/base/node-address.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { hostFault, hostPort, isEveryAddress } from 'dmq-wire/base/node-address'
 import { Answer } from '../../../shared/http/answer.ts'
 import type { BrokerRegistration } from '../../../shared/metadata/broker.ts'
 import type { RecoveryProof } from '../../../shared/metadata/commands/register-broker.ts'

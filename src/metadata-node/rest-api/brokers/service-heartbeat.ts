@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { ServiceHeartbeatBody } from '../../../shared/protocol/rest/sync-schemas.ts'
 import { isOfCluster, requireProof } from '../../../shared/rest/rights/key-proof.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { StorageControllerHeartbeatBody } from '../../../shared/protocol/rest/isr-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

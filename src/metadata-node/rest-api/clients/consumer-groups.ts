@@ -1,5 +1,9 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { timeIn, timeMeantBy } from '../../../shared/base/time-text.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { timeIn, timeMeantBy } from 'dmq-wire/base/time-text'
+import { nameIn } from 'dmq-wire/rest/named-path'
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
+import type { Caller } from 'dmq-wire/security/caller'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
@@ -12,13 +16,9 @@ import type {
   ResetAnswer,
   ResetBody,
 } from '../../../shared/protocol/rest/group-schemas.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
-import { onCluster, onGroup, onTopic } from '../../../shared/security/acl.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import { totalLoss } from '../../insight/figures/group-losses.ts'
 import { retentionUsedBy, totalLag, UNKNOWN_LAG } from '../../insight/figures/lag.ts'
 import {

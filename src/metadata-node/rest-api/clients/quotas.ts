@@ -1,5 +1,5 @@
+import { onCluster } from 'dmq-wire/security/acl'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 

@@ -1,15 +1,15 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { httpUrl } from '../../../shared/base/node-address.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { httpUrl } from 'dmq-wire/base/node-address'
+import { callNode } from 'dmq-wire/rest/client/call'
+import { RequestFailed, reasonOf } from 'dmq-wire/rest/client/request-failed'
+import type { NodeKind } from 'dmq-wire/security/caller'
 import {
   type FeatureLevels,
   type FeatureRange,
   SERVED_FROM,
   supports,
 } from '../../../shared/metadata/features.ts'
-import { callNode } from '../../../shared/protocol/rest/client/call.ts'
-import { RequestFailed, reasonOf } from '../../../shared/protocol/rest/client/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { NodeKind } from '../../../shared/security/caller.ts'
 import type { Context } from '../context.ts'
 
 const TIMEOUT_MS = 3_000

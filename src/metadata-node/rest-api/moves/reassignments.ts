@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { Answer, TextParts } from '../../../shared/http/answer.ts'
 import { errorOf } from '../../../shared/http/problem.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

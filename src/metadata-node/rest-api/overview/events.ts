@@ -1,12 +1,12 @@
+import type { LineOf } from 'dmq-wire/rest/lines'
+import { onCluster } from 'dmq-wire/security/acl'
 import { ByteParts } from '../../../shared/http/answer.ts'
 import { sleep, within } from '../../../shared/io/clock.ts'
-import type { LineOf } from '../../../shared/protocol/rest/lines.ts'
 import type { Overview } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { EVENTS } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { pulseOf } from '../../../shared/protocol/rest/pulse.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { type LookoutContext, lookoutEndpoint } from '../context.ts'
 
 const STREAMS_MAX = 200

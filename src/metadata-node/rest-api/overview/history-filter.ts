@@ -1,6 +1,6 @@
-import { wholeMetadataNeeds } from '../../../shared/protocol/rest/needs.ts'
+import { wholeMetadataNeeds } from 'dmq-wire/rest/needs'
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import type { Access } from '../../../shared/security/access.ts'
-import { onCluster, onTopic } from '../../../shared/security/acl.ts'
 import type { HistoryEntry } from '../../history/entry.ts'
 
 /** True if the caller may see every topic and every config. */

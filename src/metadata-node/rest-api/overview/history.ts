@@ -1,5 +1,5 @@
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster, onTopic } from '../../../shared/security/acl.ts'
 import { historyPage } from '../../history/history-page.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
 import { historyFilter } from './history-filter.ts'

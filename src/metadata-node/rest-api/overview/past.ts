@@ -1,6 +1,6 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { requestOf } from 'dmq-wire/rest/request'
 import { inSteps } from '../../../shared/io/in-steps.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { historyDiff } from '../../history/history-diff.ts'
 import { stepsSince } from '../../insight/replay.ts'

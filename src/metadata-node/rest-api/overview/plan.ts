@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { errorOf } from '../../../shared/http/problem.ts'
 import type { Rejection } from '../../../shared/metadata/decision.ts'
 import type { PlanBody } from '../../../shared/protocol/rest/history-schemas.ts'

@@ -1,9 +1,9 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { SparedTopic } from 'dmq-wire/rest/queue-schemas'
+import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { TOPIC_IS_OLDER } from '../../../shared/metadata/share-config.ts'
-import type { SparedTopic } from '../../../shared/protocol/rest/queue-schemas.ts'
-import type { QueueRow } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { storageNodesOf } from '../../insight/figures/storage-nodes.ts'
 import type { Context } from '../context.ts'
 

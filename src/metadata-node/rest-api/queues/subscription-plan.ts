@@ -1,15 +1,15 @@
 // The settings of a new or changed queue that concern its subscription.
 
-import { BULLMQ_DELIVERIES } from '../../../shared/base/bullmq-names.ts'
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { BULLMQ_DELIVERIES } from 'dmq-wire/base/bullmq-names'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
+import { type Need, onTopic } from 'dmq-wire/security/acl'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { KEY_BY, WHERE } from '../../../shared/metadata/share-config.ts'
 import type { Start } from '../../../shared/metadata/subscriptions.ts'
-import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { type Need, onTopic } from '../../../shared/security/acl.ts'
 import { pathIn, pathsIn } from '../../../shared/where/where.ts'
 
 export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): Start {

@@ -1,5 +1,5 @@
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
 import { assert } from '../../../shared/base/assert.ts'
-import { DmqError, messageOf } from '../../../shared/base/errors.ts'
 import type { AppendBody } from '../../../shared/protocol/rest/raft-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { commandFault } from '../../../shared/rest/command-fault.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { MembersBody } from '../../../shared/protocol/rest/raft-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { PROTOCOL } from '../../consensus/message-codec.ts'

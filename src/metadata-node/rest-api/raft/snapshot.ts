@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { metadataEndpoint } from '../context.ts'
 import { envelopeOf } from './envelope.ts'

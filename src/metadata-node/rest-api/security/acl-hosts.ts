@@ -1,7 +1,7 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Acl } from 'dmq-wire/security/acl'
 import { levelOf, NETWORKS_ARE_MATCHED } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
-import type { Acl } from '../../../shared/security/acl.ts'
 import { hostFault, isNetwork } from '../../../shared/security/acl-host.ts'
 
 /** Throws INVALID_REQUEST for a rule that would be stored and listed, and do nothing. */

@@ -1,12 +1,5 @@
+import { type Need, OPERATIONS, type Operation, onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import {
-  type Need,
-  OPERATIONS,
-  type Operation,
-  onCluster,
-  onGroup,
-  onTopic,
-} from '../../../shared/security/acl.ts'
 import { allowsSomeTopic } from '../../../shared/security/authorizer.ts'
 import { metadataEndpoint } from '../context.ts'
 

@@ -1,7 +1,8 @@
 // People log in at an OpenID Connect issuer, and get a token of the cluster as for a password. The node talks to the issuer,
 // so its tokens and the client secret never reach a browser or a terminal. It keeps nothing between two requests.
 
-import { DmqError, lineOf } from '../../../shared/base/errors.ts'
+import { DmqError, lineOf } from 'dmq-wire/base/errors'
+import type { Caller } from 'dmq-wire/security/caller'
 import { Answer } from '../../../shared/http/answer.ts'
 import { type IdentityProvider, IssuerRefused } from '../../../shared/io/identity-provider.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -10,7 +11,6 @@ import type { SignOnView } from '../../../shared/protocol/rest/sign-on-schemas.t
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { requirePrivate } from '../../../shared/rest/rights/judge.ts'
 import { rolesOf } from '../../../shared/security/authorizer.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import {
   type ClaimRules,
   type Claims,

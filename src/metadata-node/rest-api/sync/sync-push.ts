@@ -1,5 +1,5 @@
-import { DmqError, messageOf } from '../../../shared/base/errors.ts'
-import { httpUrl } from '../../../shared/base/node-address.ts'
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
+import { httpUrl } from 'dmq-wire/base/node-address'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { type Context, metadataEndpoint } from '../context.ts'

@@ -1,8 +1,8 @@
+import type { Caller } from 'dmq-wire/security/caller'
 import { encodePieces } from '../../../shared/base/piece-stream.ts'
 import { ByteParts } from '../../../shared/http/answer.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { SNAPSHOT_TYPE } from '../../../shared/protocol/rest/sync-schemas.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { originOf } from '../origin.ts'
 

@@ -1,12 +1,12 @@
 // Which bucket a cluster uses. Only storage nodes can reach it, so the controller asks them.
 
+import { DmqError } from 'dmq-wire/base/errors'
+import { requestOf } from 'dmq-wire/rest/request'
 import { isCloneId } from '../../../shared/base/clone-id.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { BUCKETS_ARE_TIED, levelOf, TOPICS_HAVE_TIERS } from '../../../shared/metadata/features.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import { TIERED } from '../../../shared/metadata/topic-config.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { OWN_WRITE } from '../../controller/proposer.ts'
 import { askStorage } from '../../node/storage-requests.ts'

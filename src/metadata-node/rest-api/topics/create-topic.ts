@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { Answer, TextParts } from '../../../shared/http/answer.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import { TIERED } from '../../../shared/metadata/topic-config.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { TopicPartition } from '../../../shared/metadata/image.ts'
 import type { ExplainPartitionParams } from '../../../shared/protocol/rest/history-schemas.ts'
 import type { Context } from '../context.ts'

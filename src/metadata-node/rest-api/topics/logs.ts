@@ -1,7 +1,7 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { CopyList, LogsAnswer, LostTransactionView } from '../../../shared/protocol/rest/log-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { askAboutLogs, askLeaders, askStorage } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'

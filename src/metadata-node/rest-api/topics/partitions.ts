@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { TextParts } from '../../../shared/http/answer.ts'
 import { renderPartition } from '../../../shared/protocol/rest/metadata-json.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'

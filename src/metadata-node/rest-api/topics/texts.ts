@@ -1,12 +1,12 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { withList } from '../../../shared/base/json-text.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { withList } from 'dmq-wire/base/json-text'
+import { onTopic } from 'dmq-wire/security/acl'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { PinnedImage } from '../../../shared/metadata/pinned-image.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { describeTopicRow, renderPartition } from '../../../shared/protocol/rest/metadata-json.ts'
 import { visibleTopicRow } from '../../../shared/rest/rights/visible.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import { progressOf } from '../../controller/moves/replica-moves.ts'
 
 /** JSON texts that grow with the cluster, made part by part from the metadata as it was when the first part was asked for. */

@@ -1,3 +1,4 @@
+import { onTopic } from 'dmq-wire/security/acl'
 import { TextParts } from '../../../shared/http/answer.ts'
 import { knownTopics } from '../../../shared/metadata/known-topics.ts'
 import { sortedPosition } from '../../../shared/metadata/table/sorted-names.ts'
@@ -5,7 +6,6 @@ import { thinTopics, topicDefaults } from '../../../shared/metadata/topic-defaul
 import { describeTopicRow } from '../../../shared/protocol/rest/metadata-json.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { visibleTopicRow } from '../../../shared/rest/rights/visible.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import { awaitFreshness, metadataEndpoint, notModified } from '../context.ts'
 import { topicText, unknownTopic } from './texts.ts'
 

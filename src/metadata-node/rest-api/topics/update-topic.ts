@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { TextParts } from '../../../shared/http/answer.ts'
 import { checkConfig } from '../../../shared/metadata/commands/update-topic-config.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'

@@ -1,10 +1,10 @@
 import { constants, type X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
-import { lineOf } from '../../base/errors.ts'
+import { lineOf } from 'dmq-wire/base/errors'
+import type { Certificates } from 'dmq-wire/io/tls/certificates'
 import { timeoutOf } from '../clock.ts'
 import type { ClosingReason, OnClosing } from '../closing.ts'
-import type { Certificates } from './certificates.ts'
 import { chainOf, notePeer } from './peer.ts'
 import type { TlsPolicy } from './tls-policy.ts'
 

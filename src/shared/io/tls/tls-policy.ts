@@ -1,5 +1,5 @@
 import { getCiphers, type SecureContextOptions } from 'node:tls'
-import { FatalError } from '../../base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const
 /** Old configurations still list these. Like Java, DMQ leaves them off. */

@@ -1,4 +1,4 @@
-import { remedied } from '../../base/errors.ts'
+import { remedied } from 'dmq-wire/base/errors'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import {

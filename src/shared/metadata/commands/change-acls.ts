@@ -1,5 +1,5 @@
-import type { Acl, AclFilter } from '../../security/acl.ts'
-import { aclFault } from '../../security/acl.ts'
+import type { Acl, AclFilter } from 'dmq-wire/security/acl'
+import { aclFault } from 'dmq-wire/security/acl'
 import type { SecurityChange } from '../../security/security-table.ts'
 import type { Decision } from '../decision.ts'
 import { reject } from '../decision.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import { type Decision, type Moment, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
 import { limitedTopicFault } from '../queue-limits.ts'

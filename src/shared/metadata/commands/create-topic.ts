@@ -1,5 +1,5 @@
+import { counted } from 'dmq-wire/base/counted'
 import { assert } from '../../base/assert.ts'
-import { counted } from '../../base/counted.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import { levelOf } from '../features.ts'
 import type { Image } from '../image.ts'

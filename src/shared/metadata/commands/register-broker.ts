@@ -1,5 +1,5 @@
+import { remedied } from 'dmq-wire/base/errors'
 import { assert } from '../../base/assert.ts'
-import { remedied } from '../../base/errors.ts'
 import { type Broker, type BrokerRegistration, diskHistoryOf, registrationOf, withStatus } from '../broker.ts'
 import { canonical } from '../canonical.ts'
 import type { Rejection } from '../decision.ts'

@@ -1,5 +1,5 @@
-import { counted } from '../../base/counted.ts'
-import { remedied } from '../../base/errors.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { remedied } from 'dmq-wire/base/errors'
 import type { Broker } from '../broker.ts'
 import { type Decision, type Moment, reject } from '../decision.ts'
 import type { Image } from '../image.ts'

@@ -1,4 +1,4 @@
-import { counted } from '../../base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import { levelOf, TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'

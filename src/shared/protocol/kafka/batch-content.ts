@@ -1,4 +1,4 @@
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Chunk, Decoder } from './codecs/chunks.ts'
 import { lz4Chunks } from './codecs/lz4-chunks.ts'
 import { snappyChunks } from './codecs/snappy-chunks.ts'

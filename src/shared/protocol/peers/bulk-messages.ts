@@ -1,10 +1,10 @@
 // To the leader of a schedule about many jobs at once.
 
+import { Nullable } from 'dmq-wire/rest/fields'
+import { PHASES } from 'dmq-wire/rest/job-phases'
+import { DeadFilter } from 'dmq-wire/rest/letter-schemas'
+import { Pending } from 'dmq-wire/rest/pending-schemas'
 import Type, { type Static } from 'typebox'
-import { Nullable } from '../rest/fields.ts'
-import { PHASES } from '../rest/job-phases.ts'
-import { DeadFilter } from '../rest/letter-schemas.ts'
-import { Pending } from '../rest/pending-schemas.ts'
 import { ListedStatus } from './listed-status.ts'
 import { toSchedule } from './to-schedule.ts'
 

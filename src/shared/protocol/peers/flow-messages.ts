@@ -1,12 +1,12 @@
 // Between the leaders of the schedules that have the jobs of a flow.
 
+import { Nullable } from 'dmq-wire/rest/fields'
+import { ChildrenBody, ChildrenPage } from 'dmq-wire/rest/flow-schemas'
+import { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import { AwaitedFlow, AwaitFlowBody, Pending } from 'dmq-wire/rest/pending-schemas'
+import { Content } from 'dmq-wire/rest/record-schemas'
 import Type, { type Static } from 'typebox'
-import { Nullable } from '../rest/fields.ts'
-import { ChildrenBody, ChildrenPage } from '../rest/flow-schemas.ts'
-import { ChangeResult } from '../rest/job-change-schemas.ts'
-import { Descendant } from '../rest/new-job-schemas.ts'
-import { AwaitedFlow, AwaitFlowBody, Pending } from '../rest/pending-schemas.ts'
-import { Content } from '../rest/record-schemas.ts'
 import { Reach, toSchedule } from './to-schedule.ts'
 
 const { Optional: optional } = Type

@@ -1,7 +1,7 @@
 // To the leader of a queue's schedule, about its keys.
 
+import { KeyList, KeysAsked, KeyView, SetKeyBody } from 'dmq-wire/rest/key-schemas'
 import Type from 'typebox'
-import { KeyList, KeysAsked, KeyView, SetKeyBody } from '../rest/key-schemas.ts'
 import { toSchedule } from './to-schedule.ts'
 
 export const listKeys = toSchedule('key-list', { asked: KeysAsked }, KeyList)

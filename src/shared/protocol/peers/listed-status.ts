@@ -1,8 +1,8 @@
 // A job as its leader lists it to another node.
 
+import { ShownRecord } from 'dmq-wire/rest/letter-schemas'
+import { JobStatus } from 'dmq-wire/rest/status-schemas'
 import Type, { type Static } from 'typebox'
-import { ShownRecord } from '../rest/letter-schemas.ts'
-import { JobStatus } from '../rest/status-schemas.ts'
 
 const number = Type.Number()
 

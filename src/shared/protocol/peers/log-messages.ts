@@ -1,7 +1,7 @@
 // About the logs of partitions.
 
+import type { Caller } from 'dmq-wire/security/caller'
 import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
-import type { Caller } from '../../security/caller.ts'
 import { fetch } from '../kafka/apis/fetch.ts'
 import { bool, i32, i64, list, struct, text, uuid } from '../kafka/fields.ts'
 import { LENGTH_BYTES } from '../kafka/headers.ts'

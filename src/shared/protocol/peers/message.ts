@@ -4,9 +4,9 @@
 // So a message can grow only by tagged fields, or by optional ones in JSON. Any other change is a new message, which is sent
 // from the level that `since` names. `test/releases/` records the fields of each release.
 
+import { DmqError, type ErrorCode } from 'dmq-wire/base/errors'
 import Type, { type Static, type TSchema } from 'typebox'
 import { Check } from 'typebox/value'
-import { DmqError, type ErrorCode } from '../../base/errors.ts'
 import {
   type AnyApi,
   type AnyMessages,

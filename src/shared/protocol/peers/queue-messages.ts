@@ -1,7 +1,7 @@
 // About share groups, and the names of queues, which their coordinators keep too. A coordinator asks the leaders of the partitions.
 
+import { Nullable } from 'dmq-wire/rest/fields'
 import Type, { type Static, type TSchema } from 'typebox'
-import { Nullable } from '../rest/fields.ts'
 import { jsonMessage } from './message.ts'
 
 const Text = Type.String()

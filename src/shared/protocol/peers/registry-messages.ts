@@ -1,7 +1,7 @@
 // Between the schema registries of storage nodes.
 
+import { Nullable } from 'dmq-wire/rest/fields'
 import Type from 'typebox'
-import { Nullable } from '../rest/fields.ts'
 import type { PeerMessage, RequestIn } from './message.ts'
 import { jsonMessage } from './message.ts'
 

@@ -1,10 +1,10 @@
 // To the leader of a schedule, and from there to the leaders of its target.
 
+import { Nullable } from 'dmq-wire/rest/fields'
+import { Content } from 'dmq-wire/rest/record-schemas'
+import { RepeatList } from 'dmq-wire/rest/schedule-schemas'
 import Type, { type Static } from 'typebox'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
-import { Nullable } from '../rest/fields.ts'
-import { Content } from '../rest/record-schemas.ts'
-import { RepeatList } from '../rest/schedule-schemas.ts'
 import { MOVE_RESULTS, SETTLE_RESULTS } from './job-codes.ts'
 import { binaryMessage, jsonMessage, type ResponseIn } from './message.ts'
 

@@ -1,11 +1,11 @@
 // From the leader of a queue to the leaders of the topic to which it subscribes, and to that leader about its cursor.
 
+import { DeadFilter } from 'dmq-wire/rest/letter-schemas'
+import { ReplayBody } from 'dmq-wire/rest/queue-schemas'
+import type { SubscriptionView } from 'dmq-wire/rest/queue-view-schemas'
 import Type, { type Static } from 'typebox'
 import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, uuid } from '../kafka/fields.ts'
-import { DeadFilter } from '../rest/letter-schemas.ts'
-import { ReplayBody } from '../rest/queue-schemas.ts'
-import type { SubscriptionView } from '../rest/queue-view-schemas.ts'
 import { Shown } from './bulk-messages.ts'
 import { binaryMessage } from './message.ts'
 import { toSchedule } from './to-schedule.ts'

@@ -1,7 +1,7 @@
 // What the messages to the leader of a schedule share.
 
+import { Nullable } from 'dmq-wire/rest/fields'
 import Type, { type TProperties, type TSchema } from 'typebox'
-import { Nullable } from '../rest/fields.ts'
 import { jsonMessage } from './message.ts'
 
 /** The response is null if the schedule is not led there, is being loaded, or cannot commit. */

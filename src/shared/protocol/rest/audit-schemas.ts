@@ -1,5 +1,5 @@
+import { closed } from 'dmq-wire/rest/fields'
 import Type from 'typebox'
-import { closed } from './fields.ts'
 
 /** With events of at most 3 KB, so many fit into one batch. */
 export const AUDIT_EVENTS_AT_ONCE = 250

@@ -1,5 +1,5 @@
+import { ConfigValue, closed, MapOf, Nullable, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { ConfigValue, closed, MapOf, Nullable, Version } from './fields.ts'
 
 export const ConfigsSchema = Type.Object({
   version: Version,

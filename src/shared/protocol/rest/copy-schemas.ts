@@ -1,5 +1,5 @@
+import { DmqError } from 'dmq-wire/base/errors'
 import Type, { type Static } from 'typebox'
-import { DmqError } from '../../base/errors.ts'
 import { readI64, writeI64 } from '../kafka/record-batch.ts'
 
 export { COPY_OF } from '../../metadata/topic-config.ts'

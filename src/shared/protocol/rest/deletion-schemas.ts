@@ -1,5 +1,5 @@
+import { closed, described, Id } from 'dmq-wire/rest/fields'
 import Type from 'typebox'
-import { closed, described, Id } from './fields.ts'
 
 const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 const Range = Type.Object(

@@ -1,5 +1,5 @@
+import { closed, Nullable, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, Nullable, Version } from './fields.ts'
 
 /** Levels of features: the ones that a node supports, and the one that is in force in the cluster. */
 const Level = Type.Integer({ minimum: 1, maximum: 10_000 })

@@ -1,5 +1,5 @@
+import { closed, Id, Nullable, Text, Time } from 'dmq-wire/rest/fields'
 import Type, { type Static } from 'typebox'
-import { closed, Id, Nullable, Text, Time } from './fields.ts'
 import { LostOffsets, RetentionUsed } from './group-schemas.ts'
 
 /** Sizes, rates and lag. Storage nodes know them; each metadata node collects them, and keeps the last day. */

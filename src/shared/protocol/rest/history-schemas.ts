@@ -1,5 +1,5 @@
+import { closed, Id, Nullable, Text, Time, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { PartError, ReassignmentsBody } from './move-schemas.ts'
 import { CreateTopicBody, ReadQuery } from './schemas.ts'
 

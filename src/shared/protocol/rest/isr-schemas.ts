@@ -1,5 +1,5 @@
+import { Id, open, Text, Time, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { Id, open, Text, Time, Version } from './fields.ts'
 
 /** Reports of storage nodes about their replicas, and the answers. Unknown fields are allowed, because nodes of several releases can run together. */
 const PartitionName = { topic: Text(249), partition: Id }

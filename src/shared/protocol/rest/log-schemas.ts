@@ -1,5 +1,5 @@
+import { closed, described, Id, Nullable, Text, Time } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, described, Id, Nullable, Text, Time } from './fields.ts'
 import { LogEndFields, LogTraces } from './log-traces.ts'
 import { CompactionDelaySchema } from './storage-health.ts'
 

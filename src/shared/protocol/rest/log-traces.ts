@@ -1,7 +1,7 @@
 // What a storage node knows of a partition after a restore or a recovery, beyond the end of its replica.
 
+import { closed, Id, Nullable, Text } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, Text } from './fields.ts'
 
 const Offset = Type.Integer({ minimum: 0 })
 const PartitionName = { topic: Text(249), partition: Id }

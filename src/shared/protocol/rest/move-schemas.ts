@@ -1,6 +1,6 @@
+import { closed, Id, Nullable, Text, Time } from 'dmq-wire/rest/fields'
+import { DRAIN_STATES } from 'dmq-wire/rest/texts/drain-text'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, Text, Time } from './fields.ts'
-import { DRAIN_STATES } from './texts/drain-text.ts'
 
 /** Elections, moves of replicas, and brokers that are emptied. Bodies that users send are closed. */
 const PartitionName = { topic: Text(249), partition: Id }

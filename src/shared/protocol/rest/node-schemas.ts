@@ -1,6 +1,6 @@
+import { Id, Nullable, Text, Time } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
 import { STRANGERS_MAX } from '../../base/strangers.ts'
-import { Id, Nullable, Text, Time } from './fields.ts'
 
 export const MetadataProcess = Type.Object({
   id: Id,

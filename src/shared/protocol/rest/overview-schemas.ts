@@ -1,9 +1,10 @@
+import { BrokerSchema } from 'dmq-wire/rest/broker-schemas'
+import { closed, described, Id, Nullable, Text, Time, Version } from 'dmq-wire/rest/fields'
+import { NameQuery } from 'dmq-wire/rest/named-path'
 import Type, { type Static } from 'typebox'
-import { closed, described, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
-import { NameQuery } from './named-path.ts'
 import { StrangerList } from './node-schemas.ts'
-import { BrokerSchema, ClusterSummarySchema } from './schemas.ts'
+import { ClusterSummarySchema } from './schemas.ts'
 import { Servers } from './server-schemas.ts'
 
 /** The whole cluster at a glance, and how it came to be so. */

@@ -1,5 +1,5 @@
+import { Id, open, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { Id, open, Version } from './fields.ts'
 
 export const AllocateProducerIdsBody = Type.Object({ brokerId: Id, brokerEpoch: Version }, open)
 export type AllocateProducerIdsBody = Static<typeof AllocateProducerIdsBody>

@@ -1,5 +1,5 @@
+import { closed, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, Version } from './fields.ts'
 
 const Name = Type.Union([Type.String({ maxLength: 1_000 }), Type.Null()])
 const entity = {

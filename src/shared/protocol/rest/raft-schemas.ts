@@ -1,5 +1,5 @@
+import { closed, Id, Nullable, open, Term, Text, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, open, Term, Text, Version } from './fields.ts'
 
 /** Bodies of `/api/v1/raft`: messages between nodes, and requests of operators to the quorum. */
 export const VoteBody = Type.Object(

@@ -1,4 +1,4 @@
-import { ERRORS, type ErrorCode } from '../../base/errors.ts'
+import { ERRORS, type ErrorCode } from 'dmq-wire/base/errors'
 
 export const REGISTRY_JSON = 'application/vnd.schemaregistry.v1+json'
 

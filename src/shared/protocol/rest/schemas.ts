@@ -1,12 +1,23 @@
+import { BrokerSchema, Host, HostId, ListenerSchema, Port } from 'dmq-wire/rest/broker-schemas'
+import {
+  ConfigValue,
+  closed,
+  described,
+  Id,
+  MapOf,
+  Nullable,
+  open,
+  Text,
+  Time,
+  Version,
+} from 'dmq-wire/rest/fields'
+import { read, wait } from 'dmq-wire/rest/queries'
 import { type Static, Type } from 'typebox'
 import { DAMAGED_MAX } from '../../metadata/commands/register-broker.ts'
 import type { Reassignment } from '../../metadata/replication.ts'
-import { ConfigValue, closed, described, Id, MapOf, Nullable, open, Text, Time, Version } from './fields.ts'
 import { ExpandIsr } from './isr-schemas.ts'
 import { MinIsrNotes } from './move-schemas.ts'
 import { MetadataProcess } from './node-schemas.ts'
-import { read, wait } from './queries.ts'
-import { DRAIN_STATES } from './texts/drain-text.ts'
 
 /**
  * The bodies of the REST contract. One definition gives the TypeScript type, the check of requests and the OpenAPI document. Bodies that users send
@@ -102,16 +113,7 @@ export const CreatePartitionsBody = Type.Object(
 )
 export type CreatePartitionsBody = Static<typeof CreatePartitionsBody>
 
-const Port = Type.Integer({ minimum: 1, maximum: 65_535 })
-const Host = Type.String({ minLength: 1, maxLength: 255, pattern: '^[A-Za-z0-9._:-]+$' })
-const HostId = Type.Integer({
-  minimum: 0,
-  maximum: 2 ** 31 - 1,
-  description: 'the id of the first broker of its machine; left out: it is that broker, or alone there',
-})
 const Resources = MapOf(Type.Number(), { keyLengthMax: 100, entriesMax: 50 })
-const ListenerSchema = Type.Object({ name: Text(100), host: Host, port: Port }, closed)
-
 /** A header of a registration, and no field, because older controllers refuse fields that they do not know. */
 export const REPLACES_EPOCH = 'dmq-replaces-epoch'
 
@@ -183,9 +185,6 @@ export type AlterPartitionsBody = Static<typeof AlterPartitionsBody>
 
 // Parameters of requests.
 
-export const WriteQuery = Type.Object(wait, closed)
-export type WriteQuery = Static<typeof WriteQuery>
-
 export const PlannedWriteQuery = Type.Object(
   {
     ...wait,
@@ -241,12 +240,6 @@ export const ListTopicsQuery = Type.Object(
   closed,
 )
 export type ListTopicsQuery = Static<typeof ListTopicsQuery>
-
-export const ListBrokersQuery = Type.Object(
-  { ...read, limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_000 })), after: Type.Optional(Id) },
-  closed,
-)
-export type ListBrokersQuery = Static<typeof ListBrokersQuery>
 
 /** `force`: delete although something is lost. */
 export const DeleteQuery = Type.Object(
@@ -346,59 +339,6 @@ export const TopicListSchema = Type.Object({
     description: 'the topics that the caller may describe, ordered by name',
   }),
   next: Type.Optional(Type.String({ description: 'pass as `after` for the next page' })),
-})
-
-export const BrokerSchema = Type.Object({
-  brokerId: Id,
-  host: Type.String(),
-  port: Type.Integer(),
-  rack: Nullable(Type.String()),
-  hostId: Type.Optional(HostId),
-  status: Type.String(),
-  statusReason: Type.String(),
-  statusSince: Time,
-  drain: Nullable(
-    Type.Object({
-      mode: Type.String(),
-      since: Time,
-      leaders: Type.Integer(),
-      replicas: Type.Integer(),
-      state: Type.Optional(Type.Enum([...DRAIN_STATES])),
-    }),
-  ),
-  health: Nullable(Type.Record(Type.String(), Type.Unknown())),
-  brokerEpoch: Version,
-  incarnationId: Nullable(Type.String()),
-  registeredAt: Time,
-  modifiedAt: Time,
-  lastHeartbeatAt: Nullable(Time),
-  pairedMetadataServiceId: Nullable(Id),
-  resources: Type.Record(Type.String(), Type.Number()),
-  diskUsedPercent: Type.Optional(
-    Nullable(Type.Integer({ description: 'as df counts it; null: it reports no disk' })),
-  ),
-  listeners: Type.Array(ListenerSchema),
-  fault: Type.Optional(
-    Type.Object(
-      {
-        reason: Type.String(),
-        copies: Type.Boolean({ description: 'false: nor from its leaders' }),
-        since: Time,
-      },
-      { description: 'why it takes no records of clients' },
-    ),
-  ),
-  diskMissingSince: Type.Optional(
-    Type.Integer({ description: 'it has started without its disk, and is not refilled yet' }),
-  ),
-  leaders: Type.Integer(),
-  replicas: Type.Integer(),
-})
-export type BrokerView = Static<typeof BrokerSchema>
-export const BrokerListSchema = Type.Object({
-  version: Version,
-  brokers: Type.Array(BrokerSchema),
-  next: Type.Optional(Id),
 })
 
 export const ControllerSchema = Type.Object({

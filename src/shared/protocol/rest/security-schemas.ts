@@ -1,10 +1,10 @@
+import { closed, Id, Nullable, Text, Time, Version } from 'dmq-wire/rest/fields'
+import type { Operation } from 'dmq-wire/security/acl'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from 'dmq-wire/security/acl'
+import { FOREIGN_LOGINS } from 'dmq-wire/security/caller'
 import Type, { type Static } from 'typebox'
-import type { Operation } from '../../security/acl.ts'
-import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../security/acl.ts'
 import { STEPS } from '../../security/mode.ts'
 import { REVOCATION_TYPES } from '../../security/revocation.ts'
-import { FOREIGN_LOGINS } from '../../security/user.ts'
-import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { ReadQuery } from './schemas.ts'
 
 /** Limits for one request. A filter that names no single rule goes through all of them. */

@@ -1,5 +1,5 @@
+import { Id, Nullable, Version } from 'dmq-wire/rest/fields'
 import Type, { type Static } from 'typebox'
-import { Id, Nullable, Version } from './fields.ts'
 
 /** Whether the cluster can do without each of its servers. */
 

@@ -1,5 +1,5 @@
+import { closed, Nullable, Text } from 'dmq-wire/rest/fields'
 import Type, { type Static } from 'typebox'
-import { closed, Nullable, Text } from './fields.ts'
 import { LoginBody } from './security-schemas.ts'
 
 export const SignOnView = Type.Object({

@@ -1,6 +1,6 @@
+import { Id, open, Text, Time, Version } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
 import type { Broker } from '../../metadata/broker.ts'
-import { Id, open, Text, Time, Version } from './fields.ts'
 import type { ImageView } from './metadata-json.ts'
 import type { TopicView } from './schemas.ts'
 

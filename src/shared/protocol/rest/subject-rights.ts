@@ -1,5 +1,5 @@
-import type { Access } from '../../security/access.ts'
-import { type Need, type Operation, onCluster, onTopic } from '../../security/acl.ts'
+import type { Grants } from 'dmq-wire/rest/needs'
+import { type Need, type Operation, onCluster, onTopic } from 'dmq-wire/security/acl'
 
 const OF_A_TOPIC = /^(.+)-(?:key|value)$/s
 
@@ -28,6 +28,6 @@ export function readingRight(subject: string): Need {
   return subjectRight('DESCRIBE', subject)
 }
 
-export function seesSubject(access: Access, subject: string): boolean {
+export function seesSubject(access: Grants, subject: string): boolean {
   return access.sees(readingRight(subject))
 }

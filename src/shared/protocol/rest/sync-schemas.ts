@@ -1,7 +1,7 @@
+import { closed, Id, Nullable, open, Text, Time, Version } from 'dmq-wire/rest/fields'
+import { read, wait } from 'dmq-wire/rest/queries'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, open, Text, Time, Version } from './fields.ts'
 import { StrangerList } from './node-schemas.ts'
-import { read, wait } from './queries.ts'
 
 /** Bodies of synchronisation: requests to nodes, their reports, and the answers. */
 export const SyncQuery = Type.Object(

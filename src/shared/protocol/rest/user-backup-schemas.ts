@@ -1,5 +1,5 @@
+import { closed, Text } from 'dmq-wire/rest/fields'
 import Type, { type Static } from 'typebox'
-import { closed, Text } from './fields.ts'
 import { AclList, Allows, Revocations, Roles } from './security-schemas.ts'
 
 export const USERS_AT_ONCE = 500

@@ -1,8 +1,8 @@
+import { BROKER_HEADER } from 'dmq-wire/rest/job-limits'
+import { onCluster } from 'dmq-wire/security/acl'
+import type { Caller } from 'dmq-wire/security/caller'
 import { Answer } from '../../http/answer.ts'
-import { BROKER_HEADER } from '../../protocol/rest/job-limits.ts'
 import * as routes from '../../protocol/rest/routes.ts'
-import { onCluster } from '../../security/acl.ts'
-import type { Caller } from '../../security/caller.ts'
 import type { Security } from '../../security/security.ts'
 import { operationsEndpoint } from './endpoint.ts'
 

@@ -1,8 +1,8 @@
 // What a request says that it changes, for the audit log. What only its handler finds out comes by `Call.alsoChanges`.
 
-import type { BodyOf, Route } from '../../protocol/rest/route.ts'
+import type { BodyOf, Route } from 'dmq-wire/rest/route'
+import type { Need, ResourceType } from 'dmq-wire/security/acl'
 import * as routes from '../../protocol/rest/routes.ts'
-import type { Need, ResourceType } from '../../security/acl.ts'
 import { type ChangedResource, resourceOf } from '../../security/audit-event.ts'
 import type { Call } from '../endpoint.ts'
 

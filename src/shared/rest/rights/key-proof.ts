@@ -1,7 +1,7 @@
-import { DmqError, remedied } from '../../base/errors.ts'
+import { DmqError, remedied } from 'dmq-wire/base/errors'
+import type { Route } from 'dmq-wire/rest/route'
 import type { Clock } from '../../io/clock.ts'
 import { type ClusterKey, type ProofFault, proofFault } from '../../io/cluster-key.ts'
-import type { Route } from '../../protocol/rest/route.ts'
 import type { Security } from '../../security/security.ts'
 import type { Call } from '../endpoint.ts'
 

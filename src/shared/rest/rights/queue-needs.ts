@@ -1,7 +1,7 @@
-import { DmqError } from '../../base/errors.ts'
-import type { Phase } from '../../protocol/rest/job-phases.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { type Need, onCluster, onTopic } from 'dmq-wire/security/acl'
 import type { Access } from '../../security/access.ts'
-import { type Need, onCluster, onTopic } from '../../security/acl.ts'
 import { refusal } from './judge.ts'
 
 export function requireAll(access: Access, needs: readonly Need[]): void {

@@ -3,15 +3,15 @@
 // DESCRIBE on the cluster tells the names of all topics and groups, and where replicas are, as DescribeLogDirs and ListGroups
 // do. It tells no configs, quotas, members, offsets or transactions.
 
-import { scheduleNameOf } from '../../base/schedule-name.ts'
-import type { Relative } from '../../protocol/rest/bulk-schemas.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { Relative } from 'dmq-wire/rest/bulk-schemas'
+import { olderCountsOf } from 'dmq-wire/rest/older-words'
+import { figuresOf, NO_COUNTS } from 'dmq-wire/rest/queue-counts'
+import type { FlowCounts, OutboxCounts, QueueRow, QueueView } from 'dmq-wire/rest/queue-view-schemas'
+import { onCluster, onGroup, onTopic, onTransaction } from 'dmq-wire/security/acl'
 import type { GroupAnswer } from '../../protocol/rest/group-schemas.ts'
-import { olderCountsOf } from '../../protocol/rest/older-words.ts'
-import { figuresOf, NO_COUNTS } from '../../protocol/rest/queue-counts.ts'
-import type { FlowCounts, OutboxCounts, QueueRow, QueueView } from '../../protocol/rest/queue-view-schemas.ts'
 import type { TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import type { Access } from '../../security/access.ts'
-import { onCluster, onGroup, onTopic, onTransaction } from '../../security/acl.ts'
 
 function visibleTopics<T extends { readonly topic: string }>(access: Access, all: readonly T[]): T[] {
   return all.filter(({ topic }) => access.sees(onTopic('DESCRIBE', topic)))

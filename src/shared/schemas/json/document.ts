@@ -1,5 +1,5 @@
 import { type Schema as Subschema, Validator } from '@cfworker/json-schema'
-import { lineOf } from '../../base/errors.ts'
+import { lineOf } from 'dmq-wire/base/errors'
 import { isObject, type JsonObject, parseExact } from '../exact-json.ts'
 import { invalidSchema, quoted, type SchemaSource } from '../schema.ts'
 import { DIALECT, FORMATS, isUpToDraft7, translate } from './drafts.ts'

@@ -11,7 +11,7 @@ import type {
   FieldDescriptorProto,
   FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt'
-import { DmqError, lineOf } from '../../base/errors.ts'
+import { DmqError, lineOf } from 'dmq-wire/base/errors'
 import { invalidSchema } from '../schema.ts'
 import { checkEnum, checkMessage, mapFlawsOf } from './check.ts'
 import { qualified, states, Type } from './descriptors.ts'

@@ -12,7 +12,7 @@ import {
   type OneofDescriptorProto,
   type ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt'
-import { lineOf } from '../../base/errors.ts'
+import { lineOf } from 'dmq-wire/base/errors'
 import { invalidSchema } from '../schema.ts'
 import { Label, scalarName, states, Type } from './descriptors.ts'
 import { escaped, type Tokens } from './tokens.ts'

@@ -1,7 +1,7 @@
 import { type DescFile, type DescMessage, fromBinary, fromJson, toBinary } from '@bufbuild/protobuf'
 import { nestedTypes, reflect } from '@bufbuild/protobuf/reflect'
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
-import { lineOf } from '../../base/errors.ts'
+import { lineOf } from 'dmq-wire/base/errors'
 import { parseExact } from '../exact-json.ts'
 import { Quantities } from '../quantities.ts'
 import { DEPTH_MAX, decodedLengthMax, mismatch, quoted } from '../schema.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { sleep } from '../../../shared/io/clock.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'

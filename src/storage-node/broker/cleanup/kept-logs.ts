@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path'
-import { isOfSystem } from '../../../shared/base/errors.ts'
+import { isOfSystem } from 'dmq-wire/base/errors'
 import type { Disk } from '../../../shared/io/disk.ts'
 import { goesFurther, type LogEnd } from '../../../shared/protocol/rest/log-traces.ts'
 import type { PartitionLog } from '../../records/partition-log.ts'

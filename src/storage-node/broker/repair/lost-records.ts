@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { markerBatch } from '../../../shared/protocol/kafka/end-marker.ts'
 import { stamp } from '../../../shared/protocol/kafka/record-batch.ts'
 import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'

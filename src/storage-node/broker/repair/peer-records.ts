@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { Clock } from '../../../shared/io/clock.ts'
 import {
   abortedList,

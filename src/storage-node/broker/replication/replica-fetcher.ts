@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { pool } from '../../../shared/base/memory-pool.ts'
 import { type Clock, type Timer, timeoutOf } from '../../../shared/io/clock.ts'
 import type { Hello, Session, SessionDialer } from '../../../shared/io/session.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { isOfSystem } from '../../../shared/base/errors.ts'
+import { isOfSystem } from 'dmq-wire/base/errors'
 import type { Disk } from '../../../shared/io/disk.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { awaitsReplicas } from '../../../shared/metadata/recovery.ts'

@@ -1,5 +1,5 @@
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../broker.ts'

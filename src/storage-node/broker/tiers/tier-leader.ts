@@ -1,5 +1,5 @@
+import { commandLine } from 'dmq-wire/base/command-line'
 import { assert } from '../../../shared/base/assert.ts'
-import { commandLine } from '../../../shared/base/command-line.ts'
 import type { TierCommit } from '../../../shared/metadata/commands/commit-tier.ts'
 import { retentionCountsArrival } from '../../../shared/metadata/retention-config.ts'
 import { NO_TIERS, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'

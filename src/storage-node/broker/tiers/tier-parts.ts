@@ -1,4 +1,4 @@
-import type { Semaphore } from '../../../shared/base/semaphore.ts'
+import type { Semaphore } from 'dmq-wire/base/semaphore'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { type OffsetRange, ownFolderIn } from '../../../shared/metadata/tier.ts'
 import type { ControllerRequests } from '../../node/controller-requests.ts'

@@ -1,5 +1,5 @@
-import { DmqError, messageOf } from '../../../shared/base/errors.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import type { ObjectStore } from '../../../shared/io/bucket.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'

@@ -1,4 +1,4 @@
-import { backoffMs } from '../../../shared/base/backoff.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { type Clock, sleep } from '../../../shared/io/clock.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../shared/base/bounded-map.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { Broker, Led } from '../../broker/broker.ts'

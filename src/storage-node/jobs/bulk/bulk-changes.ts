@@ -1,12 +1,12 @@
 // Purges, bulk retries and bulk removals, at the leader of their queue.
 
+import type { ChangeError } from 'dmq-wire/rest/job-change-schemas'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { PHASES_OF } from 'dmq-wire/rest/job-phases'
+import type { AwaitedChange, Pending } from 'dmq-wire/rest/pending-schemas'
 import type { Boundary, Relatives, Tally, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import type { AwaitedChange, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
 import type { PendingChanges } from '../flows/pending.ts'
 import { hasKind } from '../log/job-keys.ts'
 import { NO_KEY } from '../rules/keys/lane.ts'

@@ -1,9 +1,9 @@
 // Which jobs a purge, a bulk retry or a bulk removal takes. Its leader selects them once, and judges each when it comes to it.
 
+import { lastSetbackOf } from 'dmq-wire/rest/found-job'
+import { PHASES_OF, type Phase } from 'dmq-wire/rest/job-phases'
+import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
 import type { Boundary, Shown, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
-import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
-import { PHASES_OF, type Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { NEXT_RUN } from '../../../shared/protocol/rest/status-limits.ts'
 import { generationIn } from '../log/run-id.ts'
 import { isCancelled, isFinished, isRetrying, isRunnable, originOf, type Status } from '../rules/status.ts'
 

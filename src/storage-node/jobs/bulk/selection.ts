@@ -1,4 +1,4 @@
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
+import type { Phase } from 'dmq-wire/rest/job-phases'
 import { hashOf } from '../log/job-keys.ts'
 import type { IdHash } from '../rules/due-table.ts'
 import type { DelayedPart, List, RowTest } from '../rules/table/status-table.ts'

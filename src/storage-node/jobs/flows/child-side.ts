@@ -1,8 +1,8 @@
 // What the leader of a child does for its parent.
 
+import type { ChangeError } from 'dmq-wire/rest/job-change-schemas'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import type { FlowItem, FlowResult, Left } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import type { ChildOrder, Link, Parent, Probe } from '../rules/family.ts'
 import { isAddedAgain, isSameParent, mayAdopt, PROBE_HOPS_MAX } from '../rules/family.ts'
 import { givenIdOf } from '../rules/names.ts'

@@ -1,5 +1,5 @@
-import type { Soon } from '../../../shared/base/soon.ts'
-import type { FlowCounts } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import type { Soon } from 'dmq-wire/base/soon'
+import type { FlowCounts } from 'dmq-wire/rest/queue-view-schemas'
 import { hashOf } from '../log/job-keys.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'
 import type { Routine } from '../log/routine.ts'

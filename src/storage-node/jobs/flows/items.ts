@@ -1,7 +1,7 @@
 // What an outbox says of a row, and what the response does to a link.
 
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
 import { runIdOfJob } from '../rules/names.ts'
 import { isCancelled } from '../rules/status.ts'
 import { withRunId } from '../store/changes/child-run-id.ts'

@@ -1,11 +1,11 @@
 // Only the leader of a queue knows how many jobs its keys have. So it is asked for room before a flow with children there is accepted.
 
+import type { Change, ChangeError, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { holdKeyCapacity, type KeyCapacityRequest } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { Change, ChangeError, ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'

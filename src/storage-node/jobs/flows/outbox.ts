@@ -1,5 +1,5 @@
-import { backoffMs } from '../../../shared/base/backoff.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { backoffMs } from 'dmq-wire/base/backoff'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FlowItem, FlowResult, Left } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'

@@ -2,9 +2,9 @@
 //
 // A link stays due until the descendants of its child have heard of it too. So the links of one family stand for all levels below it.
 
+import type { AwaitedChange, AwaitedFlow, Pending } from 'dmq-wire/rest/pending-schemas'
 import { timeoutOf } from '../../../shared/io/clock.ts'
 import type { Left } from '../../../shared/protocol/peers/flow-messages.ts'
-import type { AwaitedChange, AwaitedFlow, Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { orderName, unreachedName } from '../store/changes/flow-rows.ts'
 import type { Store } from '../store/store.ts'

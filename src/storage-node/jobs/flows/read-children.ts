@@ -1,4 +1,4 @@
-import type { ChildrenBody, ChildrenPage } from '../../../shared/protocol/rest/flow-schemas.ts'
+import type { ChildrenBody, ChildrenPage } from 'dmq-wire/rest/flow-schemas'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { CHILD_STATES, childCount } from '../rules/family.ts'
 import { endRule } from '../rules/status.ts'

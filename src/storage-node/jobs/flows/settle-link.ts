@@ -1,6 +1,6 @@
 // Applies a child's outcome to its parent.
 
-import { tooLargeFor } from '../../../shared/protocol/rest/status-limits.ts'
+import { tooLargeFor } from 'dmq-wire/rest/status-limits'
 import { isOfBullmq, type Link, linkAfter, type Report } from '../rules/family.ts'
 import { staysIgnored } from '../rules/parent-steps.ts'
 import { isCancelled, type Status } from '../rules/status.ts'

@@ -3,7 +3,7 @@
 // The outbox is there to fence what is on its way. So only rows that were never stored go this way: nothing about them can still arrive.
 // Whatever needs a wait or a second try stays in the outbox.
 
-import type { Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
 import { isFinished } from '../rules/status.ts'
 import type { CapacityCheck } from '../store/capacity.ts'
 import { capacityCheck } from '../store/capacity.ts'

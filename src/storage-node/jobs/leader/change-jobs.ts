@@ -1,12 +1,12 @@
 // A request that changes jobs, from its arrival at the leader to its response. `job-store/changes/` has what each change does.
 
+import type { Change, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import type { AwaitedChange } from 'dmq-wire/rest/pending-schemas'
+import type { Taken } from 'dmq-wire/rest/take-schemas'
 import type { Changed } from '../../../shared/protocol/peers/leader-messages.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { Change, ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Descendant } from '../../../shared/protocol/rest/new-job-schemas.ts'
-import type { AwaitedChange } from '../../../shared/protocol/rest/pending-schemas.ts'
-import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import type { PendingChanges } from '../flows/pending.ts'
 import { withStagedLinks } from '../flows/staging.ts'
 import { delayedRecordError } from '../migration/old-delayed.ts'

@@ -1,5 +1,5 @@
-import { DmqError } from '../../../shared/base/errors.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'

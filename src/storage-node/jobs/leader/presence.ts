@@ -1,4 +1,4 @@
-import type { Presence, PresenceBody } from '../../../shared/protocol/rest/presence-schemas.ts'
+import type { Presence, PresenceBody } from 'dmq-wire/rest/presence-schemas'
 
 const LISTED_MS = 25_000
 const CLIENTS_MAX = 10_000

@@ -1,12 +1,12 @@
 /** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
 
-import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
+import { DELAY_MS_MAX } from 'dmq-wire/base/due-time'
+import { bytesOf } from 'dmq-wire/rest/record-line'
 import { movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
-import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { cancelAll } from '../../delayed-records/cancel-all.ts'

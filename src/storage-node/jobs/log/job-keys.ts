@@ -1,9 +1,9 @@
 // The records of jobs in a schedule. Each key is a prefix, a letter for its kind, and a name.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { RecentMap } from '../../../shared/base/recent-map.ts'
 import { decompressed } from '../../../shared/protocol/kafka/compression.ts'
 import type { KeyAndValue, WritableRecord } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { headerIn, isJobKey, JOB_KEY_PREFIX } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { IdHash } from '../rules/due-table.ts'
 import type { Placing } from '../rules/table/status-table.ts'

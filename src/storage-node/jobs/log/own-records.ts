@@ -1,8 +1,8 @@
 // The records that only the leader of a schedule writes. Each has the header `dmq-schedule-state`, and one of these as its JSON.
 // Compaction keeps only the last record of an id, so each has all that is known of it.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { dueOf, headerIn, REPEAT_PREFIX } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Timing } from '../repeating/times/run-times.ts'
 

@@ -1,5 +1,5 @@
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { detached, type ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { LocalPartition, PlacedBatches } from '../../broker/local-partition.ts'

@@ -1,8 +1,8 @@
 // Brings the log of a queue to the form of this release, before that queue serves. The level permits this, and the data chooses the steps.
 // Each can be repeated, so a new leader, or a restore, begins with the first again.
 
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
 import { isSwitched, startIn } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { TargetWriter } from '../../delayed-records/target-writer.ts'

@@ -1,11 +1,11 @@
 // Older releases have stored the delayed jobs of every queue on a topic as delayed records of that topic.
 
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { refusal } from '../store/changes/steps.ts'

@@ -1,8 +1,10 @@
 // Older releases have stored the ids of unique jobs as *markers*, and the repeating jobs of all queues on a topic in the schedule of that topic.
 // Markers become reserved ids, and each further queue fetches its records into its own log.
 
-import { DmqError } from '../../../shared/base/errors.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { awaitsMigration } from '../../../shared/metadata/old-queues.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -11,11 +13,9 @@ import { isSwitched, topicOfQueue } from '../../../shared/metadata/subscriptions
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idHash } from '../log/id-hash.ts'

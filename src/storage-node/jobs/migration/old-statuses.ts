@@ -1,9 +1,9 @@
 // Older releases could track a job on a topic: its status named a record there, and the share group decided who ran that.
 // Each such job becomes one that waits in the queue's log. The cursor then passes over its record (`old-job.ts`).
 
-import type { Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
 import type { TargetWriter } from '../../delayed-records/target-writer.ts'
 import type { BatchState } from '../log/own-records.ts'
 import type { Claim, Position } from '../rules/attempt.ts'

@@ -1,5 +1,5 @@
-import { REASON_LENGTH_MAX } from '../../../shared/base/failure-limits.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
+import { REASON_LENGTH_MAX } from 'dmq-wire/base/failure-limits'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import { type Death, LETTERS_AT_ONCE, LetterBatch, type LetterWriter } from '../../delivery/letter-writer.ts'
 import type { Routine } from '../log/routine.ts'
 import { runIdOfJob } from '../rules/names.ts'

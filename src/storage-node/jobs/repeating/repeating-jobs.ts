@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'

@@ -1,6 +1,6 @@
 // The times of a job scheduler of BullMQ, for when no worker of BullMQ computes them.
 
-import { type JobScheduler, nextByInterval } from '../../../shared/protocol/rest/bullmq-schedulers.ts'
+import { type JobScheduler, nextByInterval } from 'dmq-wire/rest/bullmq-schedulers'
 import { nextRunAfter } from './times/run-times.ts'
 
 /**

@@ -1,7 +1,7 @@
 // What the end of an attempt does to its job.
 
+import { REASON_LENGTH_MAX } from 'dmq-wire/base/failure-limits'
 import { assert } from '../../../shared/base/assert.ts'
-import { REASON_LENGTH_MAX } from '../../../shared/base/failure-limits.ts'
 import { backoffMs } from '../../attempts/backoff.ts'
 import type { EndedAttempt, Verdict } from './attempt.ts'
 import { isOfBullmq } from './family.ts'

@@ -1,6 +1,6 @@
 // A *mailbox* has the signals with one name that no job has taken yet, the oldest first.
 
-import { limitFault } from '../../../shared/base/durable-limits.ts'
+import { limitFault } from 'dmq-wire/base/durable-limits'
 import type { Status } from './status.ts'
 
 const MINUTE_MS = 60_000

@@ -12,7 +12,7 @@
  * Statuses are immutable, and are stored as JSON. Times are epoch milliseconds.
  */
 
-import type { Usage } from '../../../shared/base/durable-limits.ts'
+import type { Usage } from 'dmq-wire/base/durable-limits'
 import type { Backoff } from '../../../shared/metadata/share-config.ts'
 import { type AttemptName, type Claim, type EndedAttempt, isAt, isAttempt, type Position } from './attempt.ts'
 import type { Family, Parent } from './family.ts'

@@ -1,7 +1,7 @@
 // One step in the life of a job, and the parts of which `life.ts` builds them.
 
+import { FAILURE_LIMITS } from 'dmq-wire/base/failure-limits'
 import { assert } from '../../../shared/base/assert.ts'
-import { FAILURE_LIMITS } from '../../../shared/base/failure-limits.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import { tokenOf } from './attempt.ts'
 import {

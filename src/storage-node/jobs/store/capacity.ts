@@ -1,6 +1,6 @@
 // How many more jobs and links a queue may store at its node.
 
-import type { ChangeResult } from '../../../shared/protocol/rest/job-change-schemas.ts'
+import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { refusal } from './changes/steps.ts'
 import { HISTORY_MS_MIN } from './history.ts'
 import type { Store } from './store.ts'

@@ -1,6 +1,6 @@
 // The finished jobs that a queue keeps, and how they go.
 
-import type { JobSummary } from '../../../shared/protocol/rest/job-read-schemas.ts'
+import type { JobSummary } from 'dmq-wire/rest/job-read-schemas'
 import { unlessNotReady } from '../log/not-ready.ts'
 import { childCount } from '../rules/family.ts'
 import type { Keep } from '../rules/status.ts'

@@ -1,8 +1,8 @@
 // One rule for what a search finds, whichever source has the job.
 
+import { lastSetbackOf } from 'dmq-wire/rest/found-job'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { lastSetbackOf } from '../../../shared/protocol/rest/found-job.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
 import { matcherOf } from '../../../shared/where/where.ts'
 import type { Status } from '../rules/status.ts'

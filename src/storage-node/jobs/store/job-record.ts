@@ -1,19 +1,13 @@
 // A job as a record: its dead letter, and what older releases have written to its topic for each of its runs.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { OwnSettings } from 'dmq-wire/rest/new-job-schemas'
+import { ATTEMPTS_MARK, DEAD_MARK, FLOW_HEADER, NAME_HEADER, RUN_HEADER } from 'dmq-wire/rest/status-limits'
 import { validatorFor } from '../../../shared/http/validation.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { OwnSettings } from '../../../shared/protocol/rest/new-job-schemas.ts'
-import {
-  ATTEMPTS_MARK,
-  DEAD_MARK,
-  FLOW_HEADER,
-  NAME_HEADER,
-  RUN_HEADER,
-} from '../../../shared/protocol/rest/status-limits.ts'
 import type { Position } from '../rules/attempt.ts'
 import { givenIdOf, runIdOfJob } from '../rules/names.ts'
 import { isInFlow, type Status } from '../rules/status.ts'

@@ -1,8 +1,8 @@
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { BESIDE_JOB_BYTES, scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
-import { STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import { RUN_BYTES } from './own-headers.ts'
 
 type View = { readonly image: Image; readonly brokerId: number }

@@ -1,7 +1,7 @@
 // What the queue adds to the data of a job.
 
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
-import { NAME_HEADER, RUN_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { NAME_HEADER, RUN_HEADER } from 'dmq-wire/rest/status-limits'
 
 /** The most that a run has beyond the data and the id of its job: its headers, and a name. */
 export const RUN_BYTES = 4_096

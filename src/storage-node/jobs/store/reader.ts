@@ -1,4 +1,4 @@
-import type { Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Kind } from '../log/job-keys.ts'
 import { hasKind } from '../log/job-keys.ts'

@@ -1,4 +1,4 @@
-import type { Soon } from '../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

@@ -1,9 +1,9 @@
 // Stores the job of an event. It is never a duplicate, and replaces nothing: the cursor has decided that it is new.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { contentOf } from 'dmq-wire/rest/record-line'
+import { NAME_HEADER } from 'dmq-wire/rest/status-limits'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
-import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import { NAME_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
 import type { Past } from '../migration/records/old-job.ts'
 import { partsIdOf } from '../rules/names.ts'
 import { firstAvailableAt, isRunnable, type Status } from '../rules/status.ts'

@@ -1,7 +1,7 @@
 // How far a queue has read its topic, as a pure value. It is stored in the same commit as the jobs of the events before it.
 
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import { assert } from '../../../shared/base/assert.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
 import type { TakeOver } from '../migration/records/old-records.ts'
 
 /** By partition. */

@@ -1,11 +1,11 @@
 // What a queue makes of an event, by its `where` and its `keyBy`. No event is dropped because it cannot be understood.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { RecentMap } from '../../../shared/base/recent-map.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
-import { STATUS_LIMITS } from '../../../shared/protocol/rest/status-limits.ts'
 import type { Path } from '../../../shared/schemas/quantities.ts'
 import { isNumber, parsedJson } from '../../../shared/where/comparison.ts'
 import { fieldAt, jsonMatcherOf, type MatchesJson, pathIn, pathsIn } from '../../../shared/where/where.ts'

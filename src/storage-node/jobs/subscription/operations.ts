@@ -1,13 +1,13 @@
 // What operators do to the events that a queue has read, and to those that it has not.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { ReplayBody } from 'dmq-wire/rest/queue-schemas'
 import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import { inspectLogs } from '../../../shared/protocol/peers/queue-messages.ts'
 import type * as messages from '../../../shared/protocol/peers/subscription-messages.ts'
-import type { ReplayBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Store } from '../store/store.ts'
 import {

@@ -1,7 +1,7 @@
 // The transaction that makes jobs of events, and moves the cursor behind them.
 
-import { after, type Soon } from '../../../shared/base/soon.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
+import { after, type Soon } from 'dmq-wire/base/soon'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import { takeOverRecord } from '../migration/records/old-job.ts'
 import type { OldRecords } from '../migration/records/old-records.ts'
 import type { Position } from '../rules/attempt.ts'

@@ -1,4 +1,4 @@
-import { DmqError, nullIfRefused } from '../../../shared/base/errors.ts'
+import { DmqError, nullIfRefused } from 'dmq-wire/base/errors'
 import { lineageOf, restoredEndsOf, type Start, startIn } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'

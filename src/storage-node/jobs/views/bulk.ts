@@ -1,9 +1,16 @@
 // One request of a purge, a bulk retry or a bulk removal. The leader selects the jobs once, and takes them in steps.
 
+import { counted } from 'dmq-wire/base/counted'
+import { DmqError } from 'dmq-wire/base/errors'
+import { previewOf } from 'dmq-wire/rest/bulk-counts'
+import type { BulkAction } from 'dmq-wire/rest/bulk-schemas'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { PHASES } from 'dmq-wire/rest/job-phases'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
+import type { Pending } from 'dmq-wire/rest/pending-schemas'
+import type { QueueView } from 'dmq-wire/rest/queue-view-schemas'
 import Type, { type Static, type TSchema } from 'typebox'
 import { Check } from 'typebox/value'
-import { counted } from '../../../shared/base/counted.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
 import { subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
 import {
@@ -12,13 +19,6 @@ import {
   type ShownEvents,
   Tally,
 } from '../../../shared/protocol/peers/bulk-messages.ts'
-import { previewOf } from '../../../shared/protocol/rest/bulk-counts.ts'
-import type { BulkAction } from '../../../shared/protocol/rest/bulk-schemas.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { PHASES } from '../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter } from '../../../shared/protocol/rest/letter-schemas.ts'
-import type { Pending } from '../../../shared/protocol/rest/pending-schemas.ts'
-import type { QueueView } from '../../../shared/protocol/rest/queue-view-schemas.ts'
 import { parsedJson } from '../../../shared/where/comparison.ts'
 import type { Stepped } from '../bulk/bulk-changes.ts'
 import { jobTestOf } from '../store/job-filter.ts'

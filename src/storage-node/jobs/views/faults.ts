@@ -1,8 +1,8 @@
 // Errors of a queue that cannot serve a request now.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { ChangeError } from 'dmq-wire/rest/job-change-schemas'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { ChangeError } from '../../../shared/protocol/rest/job-change-schemas.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 
 type NotServed = 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'

@@ -1,11 +1,11 @@
 // The tree of a flow, as the leaders of its queues tell it.
 
-import { displayNameOf, isQueueOfBullmq } from '../../../shared/base/bullmq-names.ts'
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { displayNameOf, isQueueOfBullmq } from 'dmq-wire/base/bullmq-names'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import type { Child, FlowJob } from 'dmq-wire/rest/flow-schemas'
+import { foundJobOf } from 'dmq-wire/rest/found-job'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import type { Child, FlowJob } from '../../../shared/protocol/rest/flow-schemas.ts'
-import { foundJobOf } from '../../../shared/protocol/rest/found-job.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'

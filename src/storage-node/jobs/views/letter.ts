@@ -1,6 +1,6 @@
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
+import { FLOW_HEADER } from 'dmq-wire/rest/status-limits'
 import { LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import { FLOW_HEADER } from '../../../shared/protocol/rest/status-limits.ts'
 import { type Headers, headerText } from '../store/job-id.ts'
 
 /** What the headers of a dead letter say. Letters that were copied from Kafka lack the last four. */

@@ -1,11 +1,11 @@
 // Pages of a queue's jobs. The leader reads them, and the node that was asked applies the filter.
 
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { PHASES_OF } from 'dmq-wire/rest/job-phases'
+import type { FoundJob } from 'dmq-wire/rest/one-job-schemas'
+import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { bytesOf } from '../../../shared/protocol/rest/record-line.ts'
 import { shownRecord } from '../../delivery/shown-record.ts'
 import type { JobTest, Searched } from '../store/job-filter.ts'
 import { type QueueJobs, VALUE_BYTES } from './queue-jobs.ts'

@@ -1,5 +1,5 @@
-import { nullIfRefused } from '../../../shared/base/errors.ts'
-import type { FoundJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { nullIfRefused } from 'dmq-wire/base/errors'
+import type { FoundJob } from 'dmq-wire/rest/one-job-schemas'
 import { listJobs } from './lists.ts'
 import type { QueueJobs } from './queue-jobs.ts'
 

@@ -1,23 +1,18 @@
-import { commandLine } from '../../../shared/base/command-line.ts'
-import { DmqError } from '../../../shared/base/errors.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { DmqError } from 'dmq-wire/base/errors'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { foundJobOf } from 'dmq-wire/rest/found-job'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
+import type { ChangedJob, FindJobQuery, FoundJob, WhichJob } from 'dmq-wire/rest/one-job-schemas'
+import { anyStateOf, WAITING_CHILDREN } from 'dmq-wire/rest/status-limits'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
-import { foundJobOf } from '../../../shared/protocol/rest/found-job.ts'
-import type { Change } from '../../../shared/protocol/rest/job-change-schemas.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type {
-  ChangedJob,
-  FindJobQuery,
-  FoundJob,
-  WhichJob,
-} from '../../../shared/protocol/rest/one-job-schemas.ts'
-import { anyStateOf, WAITING_CHILDREN } from '../../../shared/protocol/rest/status-limits.ts'
-import type { JobStatus } from '../../../shared/protocol/rest/status-schemas.ts'
 import { requireServing } from '../../node/serving.ts'
 import type { CallName, LeaderRequest, LeaderResponse } from '../leader/leader-client.ts'
 import { logOfQueue, whyNoLog } from '../log/log-of-queue.ts'

@@ -1,15 +1,10 @@
 // The routes that show jobs in the form of records and of dead letters. A sequence number stands for the offset.
 
-import { DmqError } from '../../../shared/base/errors.ts'
-import { NO_PARTITION } from '../../../shared/protocol/rest/job-limits.ts'
-import type {
-  JobList,
-  JobView,
-  LetterList,
-  LettersQuery,
-} from '../../../shared/protocol/rest/letter-schemas.ts'
-import { olderStateOf } from '../../../shared/protocol/rest/older-words.ts'
-import type { JobState } from '../../../shared/protocol/rest/queue-view-schemas.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
+import type { JobList, JobView, LetterList, LettersQuery } from 'dmq-wire/rest/letter-schemas'
+import { olderStateOf } from 'dmq-wire/rest/older-words'
+import type { JobState } from 'dmq-wire/rest/queue-view-schemas'
 import { hashOf } from '../log/job-keys.ts'
 import { jobTestOf } from '../store/job-filter.ts'
 import { listJobs } from './lists.ts'

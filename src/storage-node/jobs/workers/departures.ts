@@ -1,5 +1,5 @@
+import { WAIT_MS_MAX } from 'dmq-wire/rest/job-schemas'
 import type { Clock } from '../../../shared/io/clock.ts'
-import { WAIT_MS_MAX } from '../../../shared/protocol/rest/job-schemas.ts'
 
 /** Longer than any receive lasts. */
 const REMEMBERED_MS = 2 * WAIT_MS_MAX

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../shared/base/bounded-map.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
 
 /** A worker asks again when its wait is over. This is how long it may take for that. */
 const PAUSE_MS = 5_000

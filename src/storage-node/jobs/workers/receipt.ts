@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Claim } from '../rules/attempt.ts'
 import type { IdHash } from '../rules/due-table.ts'
 

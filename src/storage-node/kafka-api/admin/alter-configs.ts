@@ -1,3 +1,4 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import { CLUSTER_CONFIG } from '../../../shared/metadata/cluster-config.ts'
 import type { ConfigRule } from '../../../shared/metadata/config-rule.ts'
 import { newTopicConfig } from '../../../shared/metadata/min-isr.ts'
@@ -9,7 +10,6 @@ import {
 } from '../../../shared/protocol/kafka/apis/alter-configs.ts'
 import { RESOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import type { ConfigTarget } from './config-targets.ts'

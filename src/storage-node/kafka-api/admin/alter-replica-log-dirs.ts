@@ -1,6 +1,6 @@
+import { onCluster } from 'dmq-wire/security/acl'
 import { alterReplicaLogDirs } from '../../../shared/protocol/kafka/apis/alter-replica-log-dirs.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 
 /** A broker has one folder. A replica that is to move there is there already, and no other folder is known. */

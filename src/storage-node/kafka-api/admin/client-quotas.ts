@@ -1,3 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import {
   QUOTA_LIMITS,
   type Quota,
@@ -12,9 +14,7 @@ import {
   type QuotaFilter,
 } from '../../../shared/protocol/kafka/apis/client-quotas.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { change, DONE, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
 

@@ -1,7 +1,7 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onTopic } from 'dmq-wire/security/acl'
 import { createPartitions } from '../../../shared/protocol/kafka/apis/create-partitions.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { change, isRepeated, REPEATED, refusal, replicasFault } from './controller-change.ts'
 

@@ -1,6 +1,6 @@
+import { onCluster } from 'dmq-wire/security/acl'
 import { describeLogDirs } from '../../../shared/protocol/kafka/apis/describe-log-dirs.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { handler } from '../handler.ts'
 

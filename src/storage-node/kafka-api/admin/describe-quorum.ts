@@ -1,8 +1,8 @@
+import { onCluster } from 'dmq-wire/security/acl'
 import { describeQuorum } from '../../../shared/protocol/kafka/apis/describe-quorum.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
 import type { QuorumView } from '../../../shared/protocol/rest/raft-schemas.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { DONE, refusal } from './controller-change.ts'
 

@@ -1,3 +1,4 @@
+import { onTopic } from 'dmq-wire/security/acl'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { knownTopics } from '../../../shared/metadata/known-topics.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
@@ -6,7 +7,6 @@ import { describeTopicPartitions } from '../../../shared/protocol/kafka/apis/des
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { missingTopicCode } from '../named-topic.ts'
 import { IN_HANDLER } from '../rights.ts'

@@ -1,8 +1,8 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import { electLeaders, PREFERRED, UNCLEAN } from '../../../shared/protocol/kafka/apis/elect-leaders.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { changeAnswered, DONE, outcomeOf } from './controller-change.ts'
 

@@ -1,7 +1,7 @@
+import { onCluster } from 'dmq-wire/security/acl'
 import { RESOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { listConfigResources } from '../../../shared/protocol/kafka/apis/list-config-resources.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 
 export const handleListConfigResources = handler(

@@ -1,3 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import type { Image } from '../../../shared/metadata/image.ts'
 import {
   GROUPS_TOPIC,
@@ -12,11 +14,9 @@ import { allowingOffline, topicDefaults } from '../../../shared/metadata/topic-d
 import { metadata, NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../shared/protocol/rest/schemas.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { onCluster, onTopic } from '../../../shared/security/acl.ts'
 import { kafkaAddressOf } from '../../broker/listener.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { IN_HANDLER } from '../rights.ts'

@@ -1,3 +1,4 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { OPERATION } from '../../../shared/protocol/kafka/apis/alter-configs.ts'
 import {
@@ -7,7 +8,6 @@ import {
   SOURCE,
 } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { KafkaContext } from '../handler.ts'
 import { change, DONE, type Outcome } from './controller-change.ts'

@@ -1,3 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import { originalReplicas } from '../../../shared/metadata/reassignment.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
@@ -6,9 +8,7 @@ import {
   listPartitionReassignments,
 } from '../../../shared/protocol/kafka/apis/partition-reassignments.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import {
   change,

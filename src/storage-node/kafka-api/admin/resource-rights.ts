@@ -1,5 +1,5 @@
+import { type Need, type Operation, onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
 import { RESOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
-import { type Need, type Operation, onCluster, onGroup, onTopic } from '../../../shared/security/acl.ts'
 
 type Resource = { readonly resourceType: number; readonly resourceName: string }
 

@@ -1,7 +1,7 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import { unregisterBroker } from '../../../shared/protocol/kafka/apis/unregister-broker.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { change, refusal } from './controller-change.ts'
 

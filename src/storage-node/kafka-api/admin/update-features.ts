@@ -1,3 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import {
   FEATURES,
   RECORDS_ARE_HELD,
@@ -7,9 +9,7 @@ import {
 } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { updateFeatures } from '../../../shared/protocol/kafka/apis/update-features.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { change, DONE, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
 

@@ -1,7 +1,7 @@
+import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { consumerGroupDescribe } from '../../../shared/protocol/kafka/apis/consumer-group-describe.ts'
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import { wireListOf } from '../../coordinators/groups/stored-consumer-groups.ts'
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'

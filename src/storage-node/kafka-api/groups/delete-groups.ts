@@ -1,7 +1,7 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { deleteGroups } from '../../../shared/protocol/kafka/apis/delete-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'

@@ -1,7 +1,7 @@
+import { type Need, onGroup, onTransaction } from 'dmq-wire/security/acl'
 import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { findCoordinator, GROUP, TRANSACTION } from '../../../shared/protocol/kafka/apis/find-coordinator.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { type Need, onGroup, onTransaction } from '../../../shared/security/acl.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { kafkaAddressOf } from '../../broker/listener.ts'
 import { refusal } from '../admin/controller-change.ts'

@@ -1,6 +1,6 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { LEAVES_IN_LISTS_FROM, leaveGroup } from '../../../shared/protocol/kafka/apis/leave-group.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 

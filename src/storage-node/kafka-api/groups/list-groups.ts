@@ -1,7 +1,7 @@
+import { onCluster, onGroup } from 'dmq-wire/security/acl'
 import { subscribedTopicOf } from '../../../shared/metadata/subscriptions.ts'
 import { listGroups } from '../../../shared/protocol/kafka/apis/list-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster, onGroup } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import type { Guard } from '../rights.ts'
 

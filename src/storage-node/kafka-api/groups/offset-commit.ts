@@ -1,5 +1,5 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { offsetCommit } from '../../../shared/protocol/kafka/apis/offset-commit.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { checkOffsets, commitGuard } from './committed-topics.ts'
 import { commitCodeOf } from './group-refusal.ts'

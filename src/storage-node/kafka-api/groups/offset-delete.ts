@@ -1,7 +1,7 @@
+import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { inEachPartition } from '../../../shared/protocol/kafka/apis/api.ts'
 import { offsetDelete } from '../../../shared/protocol/kafka/apis/offset-delete.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 import { type Guard, lacking, refused, split } from '../rights.ts'

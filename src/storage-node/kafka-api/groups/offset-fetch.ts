@@ -1,3 +1,4 @@
+import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import {
   FETCHES_FOR_GROUPS_FROM,
   GROUP_ERRORS_FROM,
@@ -5,7 +6,6 @@ import {
   unfetched,
 } from '../../../shared/protocol/kafka/apis/offset-fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { Offsets } from '../../groups/offsets.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import type { NamedTopic } from '../named-topic.ts'

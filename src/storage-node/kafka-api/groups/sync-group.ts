@@ -1,6 +1,6 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { syncGroup } from '../../../shared/protocol/kafka/apis/sync-group.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 

@@ -1,5 +1,5 @@
+import type { Caller, Origin } from 'dmq-wire/security/caller'
 import type { ScramStep } from '../../../shared/security/authenticator.ts'
-import type { Caller, Origin } from '../../../shared/security/caller.ts'
 import { bearerMessage, plainMessage } from '../../../shared/security/sasl-messages.ts'
 import { isScram, LoginRefused } from '../../../shared/security/scram.ts'
 import type { Security } from '../../../shared/security/security.ts'

@@ -1,4 +1,4 @@
-import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'

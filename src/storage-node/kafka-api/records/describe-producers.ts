@@ -1,7 +1,7 @@
+import { onTopic } from 'dmq-wire/security/acl'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import { describeProducers } from '../../../shared/protocol/kafka/apis/describe-producers.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { handler } from '../handler.ts'
 import { missingTopicCode } from '../named-topic.ts'

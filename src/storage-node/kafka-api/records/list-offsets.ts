@@ -1,5 +1,6 @@
+import { Semaphore } from 'dmq-wire/base/semaphore'
+import { onTopic } from 'dmq-wire/security/acl'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -10,7 +11,6 @@ import {
   MAX_TIMESTAMP,
 } from '../../../shared/protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onTopic } from '../../../shared/security/acl.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
 import { isBucketOutage, isUnreadable, type Searcher } from '../../broker/partition-reads.ts'
 import { handler } from '../handler.ts'

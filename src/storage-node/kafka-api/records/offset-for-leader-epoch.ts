@@ -1,6 +1,6 @@
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import { offsetForLeaderEpoch } from '../../../shared/protocol/kafka/apis/offset-for-leader-epoch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster, onTopic } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { type Guard, guardItems } from '../rights.ts'

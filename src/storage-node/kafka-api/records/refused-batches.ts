@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../shared/base/bounded-map.ts'
+import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { BatchHeader } from '../../../shared/protocol/kafka/record-batch.ts'

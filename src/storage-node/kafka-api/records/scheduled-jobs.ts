@@ -1,4 +1,5 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { awaitsMigration, whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -14,7 +15,6 @@ import {
   type KeyAndValue,
   recordsOneByOne,
 } from '../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/schedule-headers.ts'
 import {
   deliveredForm,
   dueOf,

@@ -1,4 +1,4 @@
-import { DmqError, messageOf } from '../../../shared/base/errors.ts'
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'

@@ -1,9 +1,5 @@
-import { createAcls, deleteAcls, describeAcls } from '../../../shared/protocol/kafka/apis/acls.ts'
-import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
-import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
-import type { Acl, AclFilter } from '../../../shared/security/acl.ts'
+import { requestOf } from 'dmq-wire/rest/request'
+import type { Acl, AclFilter } from 'dmq-wire/security/acl'
 import {
   aclFault,
   isExact,
@@ -12,7 +8,11 @@ import {
   PATTERN_TYPES,
   PERMISSIONS,
   RESOURCE_TYPES,
-} from '../../../shared/security/acl.ts'
+} from 'dmq-wire/security/acl'
+import { createAcls, deleteAcls, describeAcls } from '../../../shared/protocol/kafka/apis/acls.ts'
+import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
+import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { hostFault } from '../../../shared/security/acl-host.ts'
 import { AclTable } from '../../../shared/security/acl-table.ts'
 import type { Outcome } from '../admin/controller-change.ts'

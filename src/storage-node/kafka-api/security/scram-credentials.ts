@@ -1,12 +1,12 @@
+import { requestOf } from 'dmq-wire/rest/request'
+import { onCluster } from 'dmq-wire/security/acl'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
   alterUserScramCredentials,
   describeUserScramCredentials,
   usersIn,
 } from '../../../shared/protocol/kafka/apis/scram-credentials.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { SCRAM_ITERATIONS, saltedCredential } from '../../../shared/security/scram.ts'
 import type { ScramMechanism, User } from '../../../shared/security/user.ts'
 import { SCRAM_MECHANISMS, userNameFault } from '../../../shared/security/user.ts'

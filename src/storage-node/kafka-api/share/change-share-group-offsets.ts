@@ -1,3 +1,4 @@
+import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -8,7 +9,6 @@ import {
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { ShareGroups, ShareReset } from '../../coordinators/groups/share/share-groups.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import type { KafkaContext } from '../handler.ts'

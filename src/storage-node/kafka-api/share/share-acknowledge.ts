@@ -1,3 +1,4 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
@@ -6,7 +7,6 @@ import {
   OPENS_SESSION,
   shareAcknowledge,
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { handler } from '../handler.ts'
 import { applyAcknowledgements, outcomeOf } from './acknowledging.ts'

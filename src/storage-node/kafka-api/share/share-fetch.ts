@@ -1,3 +1,4 @@
+import { onGroup } from 'dmq-wire/security/acl'
 import { sleep } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { ApiError, RequestOf, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
@@ -9,7 +10,6 @@ import {
   shareFetch,
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup } from '../../../shared/security/acl.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'

@@ -1,7 +1,7 @@
+import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { describedShareGroup, shareGroupDescribe } from '../../../shared/protocol/kafka/apis/share-groups.ts'
-import { onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { KeptShareGroup } from '../../coordinators/groups/share/share-groups.ts'
 import { refusal } from '../admin/controller-change.ts'

@@ -1,4 +1,6 @@
 /** Delegation tokens (KIP-48) are refused, as by a Kafka without a secret key for them. */
+
+import { ANONYMOUS } from 'dmq-wire/security/caller'
 import type { ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
   createDelegationToken,
@@ -7,7 +9,6 @@ import {
   renewDelegationToken,
 } from '../../../shared/protocol/kafka/apis/delegation-tokens.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { ANONYMOUS } from '../../../shared/security/caller.ts'
 import { handler, type KafkaCall, type KafkaContext, type KafkaHandler } from '../handler.ts'
 import { NO_RIGHT } from '../rights.ts'
 

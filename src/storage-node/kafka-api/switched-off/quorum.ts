@@ -1,11 +1,12 @@
 /** Changes of the quorum (KIP-853) are refused, as by a Kafka with a static one. */
+
+import { onCluster } from 'dmq-wire/security/acl'
 import type { AnyApi } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
   addRaftVoter,
   removeRaftVoter,
   unregisterController,
 } from '../../../shared/protocol/kafka/apis/raft-voters.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import { refusal } from '../admin/controller-change.ts'
 import { handler, type KafkaHandler } from '../handler.ts'
 

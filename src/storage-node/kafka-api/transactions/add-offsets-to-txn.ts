@@ -1,7 +1,7 @@
+import { onGroup, onTransaction } from 'dmq-wire/security/acl'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { addOffsetsToTxn } from '../../../shared/protocol/kafka/apis/add-offsets-to-txn.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup, onTransaction } from '../../../shared/security/acl.ts'
 import { handler } from '../handler.ts'
 import { transactionCodeOf } from './transaction-refusal.ts'
 

@@ -1,10 +1,10 @@
+import { onCluster, onTopic, onTransaction } from 'dmq-wire/security/acl'
 import {
   addPartitionsToTxn,
   VERIFY_VERSION,
 } from '../../../shared/protocol/kafka/apis/add-partitions-to-txn.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster, onTopic, onTransaction } from '../../../shared/security/acl.ts'
 import { partitionsOf } from '../../coordinators/transactions/transaction-coordinator.ts'
 import type { KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'

@@ -1,6 +1,6 @@
+import { onTopic, onTransaction } from 'dmq-wire/security/acl'
 import { describeTransactions, listTransactions } from '../../../shared/protocol/kafka/apis/transactions.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onTopic, onTransaction } from '../../../shared/security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { refuseRepeats } from '../repeats.ts'
 import { type Guard, guardItems } from '../rights.ts'

@@ -1,6 +1,6 @@
+import { onTransaction } from 'dmq-wire/security/acl'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { endTxn } from '../../../shared/protocol/kafka/apis/end-txn.ts'
-import { onTransaction } from '../../../shared/security/acl.ts'
 import type { TransactionShard } from '../../coordinators/transactions/transaction-shard.ts'
 import { handler } from '../handler.ts'
 import { transactionCodeOf } from './transaction-refusal.ts'

@@ -1,3 +1,4 @@
+import { onGroup, onTransaction } from 'dmq-wire/security/acl'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
@@ -5,7 +6,6 @@ import {
   txnOffsetCommit,
 } from '../../../shared/protocol/kafka/apis/txn-offset-commit.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onGroup, onTransaction } from '../../../shared/security/acl.ts'
 import type { CheckedOffsets } from '../groups/committed-topics.ts'
 import { checkOffsets, commitGuard } from '../groups/committed-topics.ts'
 import { commitCodeOf, groupCodeOf } from '../groups/group-refusal.ts'

@@ -1,10 +1,10 @@
 // WriteTxnMarkers, versions 1 and 2, for operators (KIP-664). Coordinators send their markers as messages between nodes.
 // Kafka also stores a marker that ends no transaction. DMQ does not, so none can get into a log that only the nodes write.
 
+import { onCluster } from 'dmq-wire/security/acl'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { writeTxnMarkers } from '../../../shared/protocol/kafka/apis/write-txn-markers.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { onCluster } from '../../../shared/security/acl.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { codeOf } from '../refusal.ts'

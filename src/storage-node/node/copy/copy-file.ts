@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { isOfSystem, messageOf } from '../../../shared/base/errors.ts'
+import { isOfSystem, messageOf } from 'dmq-wire/base/errors'
 import { encodePieces } from '../../../shared/base/piece-stream.ts'
 import type { Disk } from '../../../shared/io/disk.ts'
 import type { Image } from '../../../shared/metadata/image.ts'

@@ -1,4 +1,4 @@
-import { isOfSystem, messageOf } from '../../../shared/base/errors.ts'
+import { isOfSystem, messageOf } from 'dmq-wire/base/errors'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { BrokerEvents } from '../events.ts'
 import type { CopyFile } from './copy-file.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { decodeCommand } from '../../../shared/metadata/command.ts'
 import { Image } from '../../../shared/metadata/image.ts'
 import { apply } from '../../../shared/metadata/metadata.ts'

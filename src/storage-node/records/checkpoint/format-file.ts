@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import type { LogState } from '../log-state.ts'
 import { packProducers } from '../producers/packed-producers.ts'

@@ -1,5 +1,5 @@
+import { Semaphore } from 'dmq-wire/base/semaphore'
 import { pool } from '../../../shared/base/memory-pool.ts'
-import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { BATCH_HEADER_BYTES, isControl } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../partition-log.ts'

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { AsyncDisk, AsyncFile } from '../../../shared/io/async-disk.ts'
 import { isAbsent, isShortage } from '../../../shared/io/descriptors.ts'

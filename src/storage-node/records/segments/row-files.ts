@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { isShortage } from '../../../shared/io/descriptors.ts'
 import { UnavailableRecords } from '../unreadable-records.ts'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../shared/base/errors.ts'
+import { messageOf } from 'dmq-wire/base/errors'
 import type { AsyncFile } from '../../../shared/io/async-disk.ts'
 import { isAbsent, isShortage } from '../../../shared/io/descriptors.ts'
 import { decompressed } from '../../../shared/protocol/kafka/compression.ts'

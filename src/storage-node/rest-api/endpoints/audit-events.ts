@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { Answer } from '../../../shared/http/answer.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { batchWith } from '../../../shared/protocol/kafka/records.ts'

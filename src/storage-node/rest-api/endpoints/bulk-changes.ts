@@ -1,9 +1,9 @@
 // Purges, bulk retries and bulk removals. Each request checks all permissions that any part of its change needs.
 
-import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
-import { phasesToChange, purgedOf, totalOf } from '../../../shared/protocol/rest/bulk-counts.ts'
-import type { Phase } from '../../../shared/protocol/rest/job-phases.ts'
-import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { phasesToChange, purgedOf, totalOf } from 'dmq-wire/rest/bulk-counts'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { groupIn } from 'dmq-wire/rest/named-path'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { needsOfPurge, onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import type { CoordinatedGroups, LedTopics } from '../../../shared/protocol/rest/figure-schemas.ts'
 import type { VersionTimes } from '../../../shared/protocol/rest/overview-schemas.ts'

@@ -1,7 +1,7 @@
 // The jobs of a queue by their states.
 
-import { PHASES_OF } from '../../../shared/protocol/rest/job-phases.ts'
-import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
+import { PHASES_OF } from 'dmq-wire/rest/job-phases'
+import { groupIn } from 'dmq-wire/rest/named-path'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { jobTestOf } from '../../jobs/store/job-filter.ts'
 import { listJobs } from '../../jobs/views/lists.ts'

@@ -1,5 +1,5 @@
+import { LEADER_HEADER } from 'dmq-wire/rest/job-limits'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { LEADER_HEADER } from '../../../shared/protocol/rest/job-limits.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import type { StorageContext } from '../context.ts'
 

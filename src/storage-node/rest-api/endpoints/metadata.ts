@@ -1,4 +1,4 @@
-import { DmqError, messageOf } from '../../../shared/base/errors.ts'
+import { DmqError, messageOf } from 'dmq-wire/base/errors'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { StorageUpdate } from '../../../shared/protocol/rest/storage-update.ts'
 import { commandFault } from '../../../shared/rest/command-fault.ts'

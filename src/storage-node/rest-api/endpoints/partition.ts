@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { partitionOf } from '../../node/storage-status.ts'
 import { storageEndpoint } from '../context.ts'

@@ -1,4 +1,4 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { sleep } from '../../../shared/io/clock.ts'
 import type { AnyApi } from '../../../shared/protocol/kafka/apis/api.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'

@@ -1,5 +1,5 @@
+import { groupIn } from 'dmq-wire/rest/named-path'
 import { topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
-import { groupIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { served } from '../../jobs/views/faults.ts'

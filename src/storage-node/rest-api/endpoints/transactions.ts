@@ -1,6 +1,6 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { nameIn } from 'dmq-wire/rest/named-path'
 import { Answer } from '../../../shared/http/answer.ts'
-import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { TransactionView } from '../../../shared/protocol/rest/transaction-schemas.ts'
 import { visibleTransaction, visibleTransactions } from '../../../shared/rest/rights/visible.ts'

@@ -1,11 +1,11 @@
 // Gets a worker the jobs of a queue, from its leader.
 
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
+import { RawContent } from 'dmq-wire/rest/record-line'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import type { Taken } from 'dmq-wire/rest/take-schemas'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
-import { RawContent } from '../../../shared/protocol/rest/record-line.ts'
-import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
-import type { Taken } from '../../../shared/protocol/rest/take-schemas.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../shares/job.ts'
 import { requireLog } from './queue-log.ts'

@@ -1,11 +1,11 @@
 // A worker's request for the jobs of one queue, or of several in their order.
 
+import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
+import { type Need, onGroup, onTopic } from 'dmq-wire/security/acl'
 import { Ending } from '../../../shared/base/end-signal.ts'
 import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
-import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
-import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { statusesNotServed } from '../../jobs/views/faults.ts'
 import { requireInTouch } from '../../jobs/workers/cut-off.ts'

@@ -1,10 +1,6 @@
+import type { ReceiveBody, ReceivedJob, ReceiveInOrderBody } from 'dmq-wire/rest/job-schemas'
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type {
-  ReceiveBody,
-  ReceivedJob,
-  ReceiveInOrderBody,
-} from '../../../shared/protocol/rest/job-schemas.ts'
 import type { StorageContext } from '../context.ts'
 
 /** `topic`: the one whose permissions guard its jobs. */

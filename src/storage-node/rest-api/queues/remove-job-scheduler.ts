@@ -1,11 +1,6 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { removalOf, schedulerIn, schedulerJobId, schedulerNoteName } from 'dmq-wire/rest/bullmq-schedulers'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import {
-  removalOf,
-  schedulerIn,
-  schedulerJobId,
-  schedulerNoteName,
-} from '../../../shared/protocol/rest/bullmq-schedulers.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { StorageContext } from '../context.ts'
 

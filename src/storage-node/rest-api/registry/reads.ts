@@ -1,4 +1,5 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { Caller } from 'dmq-wire/security/caller'
 import { TextParts } from '../../../shared/http/answer.ts'
 import {
   type RegistryQuery,
@@ -9,7 +10,6 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { plainSubject, seesSubject } from '../../../shared/protocol/rest/subject-rights.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { quoted } from '../../../shared/schemas/schema.ts'
-import type { Caller } from '../../../shared/security/caller.ts'
 import { propertiesOf } from '../../registry/annotations.ts'
 import { contentOf, isInContext } from '../../registry/stored.ts'
 import type { Subjects } from '../../registry/subjects.ts'

@@ -1,6 +1,6 @@
-import { DmqError } from '../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import type { BodyOf } from 'dmq-wire/rest/route'
 import { LEVELS, MODES, type RegistryQuery } from '../../../shared/protocol/rest/registry-schemas.ts'
-import type { BodyOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { isDefaultContext } from '../../../shared/protocol/rest/subject-rights.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'

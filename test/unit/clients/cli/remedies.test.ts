@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { remedied } from 'dmq-wire/base/errors'
 import { inOurWords } from '../../../../src/clients/cli/remedies.ts'
-import { remedied } from '../../../../src/shared/base/errors.ts'
 import type { Intent, Machine } from '../../shared/metadata/machine.ts'
 import { Machine as World } from '../../shared/metadata/machine.ts'
 

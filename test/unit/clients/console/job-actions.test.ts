@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { FoundJob } from 'dmq-wire/rest/one-job-schemas'
 import { ACTIONS, canTake } from '../../../../src/clients/console/pages/queues/jobs/actions.ts'
-import type { FoundJob } from '../../../../src/shared/protocol/rest/one-job-schemas.ts'
 
 test('no action is offered for a scheduled job whose id is not shown', () => {
   const verbsFor = (id: string | null): string[] => {

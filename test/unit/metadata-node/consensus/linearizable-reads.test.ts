@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DmqError } from 'dmq-wire/base/errors'
 import { LinearizableReads } from '../../../../src/metadata-node/consensus/linearizable-reads.ts'
-import { DmqError } from '../../../../src/shared/base/errors.ts'
 import { FakeClock, settle } from './fake-clock.ts'
 
 const FIRST_TOKEN = 1000

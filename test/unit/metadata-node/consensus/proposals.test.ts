@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { DmqError } from 'dmq-wire/base/errors'
 import { Proposals } from '../../../../src/metadata-node/consensus/proposals.ts'
-import type { DmqError } from '../../../../src/shared/base/errors.ts'
 import { FakeClock, settle } from './fake-clock.ts'
 
 /** Returns the state of a promise: its value, the code of its error, or `waits`. */

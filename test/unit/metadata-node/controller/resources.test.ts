@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { DmqError } from 'dmq-wire/base/errors'
 import { AutomaticMoves } from '../../../../src/metadata-node/controller/moves/automatic-moves.ts'
 import { drainProgress } from '../../../../src/metadata-node/controller/moves/drain-progress.ts'
 import { Topics } from '../../../../src/metadata-node/controller/topics.ts'
-import { DmqError } from '../../../../src/shared/base/errors.ts'
 import { Stage, WRITE } from './stage.ts'
 
 const FULL = { diskBytesTotal: 100, diskBytesFree: 1 }

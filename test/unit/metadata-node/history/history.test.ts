@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { DmqError } from 'dmq-wire/base/errors'
 import {
   type HistoryEntry,
   PARTITIONS_KEPT,
@@ -8,7 +9,6 @@ import {
 import { History } from '../../../../src/metadata-node/history/history.ts'
 import { type HistoryFilter, historyPage } from '../../../../src/metadata-node/history/history-page.ts'
 import { MetadataState } from '../../../../src/metadata-node/node/metadata-state.ts'
-import type { DmqError } from '../../../../src/shared/base/errors.ts'
 import type { Command } from '../../../../src/shared/metadata/command.ts'
 import { History as RandomHistory } from '../../shared/metadata/history.ts'
 import { brokerProcess, type Intent, newTopic } from '../../shared/metadata/machine.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FatalError } from 'dmq-wire/base/errors'
 import { isMirrorAddress, mirrorAddress } from '../../../../src/metadata-node/mirror/address.ts'
-import { FatalError } from '../../../../src/shared/base/errors.ts'
 
 const postgres = (given: string, username: string | null = null, password: string | null = null) => {
   const address = mirrorAddress(given, { username, password })

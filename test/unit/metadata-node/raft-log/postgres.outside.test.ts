@@ -26,6 +26,9 @@ test(
     const uuid = `lock-${process.pid}`
     const first = await PostgresTable.open(POSTGRES!, uuid)
     await assert.rejects(PostgresTable.open(POSTGRES!, uuid), /is in use by another process/)
+    const impatient = new URL(POSTGRES!)
+    impatient.searchParams.set('statement_timeout', '2000')
+    await assert.rejects(PostgresTable.open(impatient.href, uuid), /is in use by another process/)
     await (await PostgresTable.open(POSTGRES!, `${uuid}-other`)).close()
     await first.close()
     await (await PostgresTable.open(POSTGRES!, uuid)).close()

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Sent } from 'dmq-wire/rest/client/call'
+import type { Relayed } from 'dmq-wire/rest/route'
 import { relay } from '../../../../src/metadata-node/rest-api/queues/relay.ts'
-import type { Sent } from '../../../../src/shared/protocol/rest/client/call.ts'
-import type { Relayed } from '../../../../src/shared/protocol/rest/route.ts'
 import * as routes from '../../../../src/shared/protocol/rest/routes.ts'
 
 const SCHEDULE = 'emails.schedule'

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { described, Id, Nullable } from 'dmq-wire/rest/fields'
+import { METADATA_NODES, type Needs } from 'dmq-wire/rest/needs'
+import { Content } from 'dmq-wire/rest/record-schemas'
 import fastify from 'fastify'
 import Type from 'typebox'
 import { OpenApi } from '../../../../src/shared/http/open-api.ts'
-import { described, Id, Nullable } from '../../../../src/shared/protocol/rest/fields.ts'
-import { METADATA_NODES, type Needs } from '../../../../src/shared/protocol/rest/needs.ts'
-import { Content } from '../../../../src/shared/protocol/rest/record-schemas.ts'
 import { fieldsOf, typeOf } from '../../../../src/shared/protocol/rest/texts/schema-fields.ts'
 
 /** Returns the documents of a server that has these paths, each with the same response. */

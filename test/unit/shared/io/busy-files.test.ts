@@ -95,7 +95,7 @@ for (const [platform, code, seconds] of [
 test('busy files: only the two disks rename and delete', () => {
   const changesNames =
     /\b(rename|unlink|rm|rmdir)Sync\b|promises\.(rename|unlink|rm|rmdir)\b|\b(rename|unlink|rm|rmdir)\b.*'node:fs/
-  const files = projectFiles('src/**/*.ts').filter(file =>
+  const files = projectFiles('{src,packages/*/src}/**/*.ts').filter(file =>
     changesNames.test(fs.readFileSync(join(root, file), 'utf8')),
   )
   // The last deletes a temporary folder, with the retries that Node has for that.

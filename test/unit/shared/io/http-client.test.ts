@@ -4,7 +4,7 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { type AddressInfo, connect } from 'node:net'
 import { after, describe, test } from 'node:test'
 import { Worker } from 'node:worker_threads'
-import { neverSent } from '../../../../src/shared/base/network-errors.ts'
+import { neverSent } from 'dmq-wire/base/network-errors'
 import { HttpClient, ROUTE_CONNECTIONS_MAX } from '../../../../src/shared/io/http-client.ts'
 import { until } from '../../../harness/until.ts'
 

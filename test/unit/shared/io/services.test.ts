@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { FatalError } from '../../../../src/shared/base/errors.ts'
+import { FatalError } from 'dmq-wire/base/errors'
 import { parseServices, readServices } from '../../../../src/shared/io/services.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-services-'))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Socket } from 'node:net'
 import { mock, test } from 'node:test'
-import type { Certificates } from '../../../../src/shared/io/tls/certificates.ts'
+import type { Certificates } from 'dmq-wire/io/tls/certificates'
 import { TlsAcceptor } from '../../../../src/shared/io/tls/tls-acceptor.ts'
 
 const CROWD = 600

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { ErrorCode } from '../../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import type { Change } from '../../../../src/shared/metadata/change.ts'
 import { type Command, decodeCommand, encodeCommand } from '../../../../src/shared/metadata/command.ts'
 import type { Rejection } from '../../../../src/shared/metadata/decision.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DmqError } from '../../../../src/shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { Formats } from '../../../../src/shared/schemas/formats.ts'
 import type { SchemaSource } from '../../../../src/shared/schemas/schema.ts'
 import { Chance } from '../../../harness/chance.ts'

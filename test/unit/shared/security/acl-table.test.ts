@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { aclKey } from 'dmq-wire/security/acl'
 import { canonical } from '../../../../src/shared/metadata/canonical.ts'
 import { Image } from '../../../../src/shared/metadata/image.ts'
 import { hexOf, RowHasher } from '../../../../src/shared/metadata/state-hash.ts'
-import { aclKey } from '../../../../src/shared/security/acl.ts'
 import { AclTable } from '../../../../src/shared/security/acl-table.ts'
 import { allowing } from '../../../../src/shared/security/application-acls.ts'
 

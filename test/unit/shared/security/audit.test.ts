@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Operation, onTopic } from '../../../../src/shared/security/acl.ts'
+import { type Operation, onTopic } from 'dmq-wire/security/acl'
+import { userAt } from 'dmq-wire/security/caller'
 import { AUDIT_TOPIC, detailOf } from '../../../../src/shared/security/audit-event.ts'
-import { userAt } from '../../../../src/shared/security/caller.ts'
 import { OPEN, SECURE } from '../../../../src/shared/security/mode.ts'
 import { allow, ORIGIN, SecurityScene } from './scene.ts'
 

@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Acl, Operation, ResourceType } from '../../../../src/shared/security/acl.ts'
-import {
-  aclKey,
-  CLUSTER_NAME,
-  OPERATIONS,
-  onCluster,
-  onGroup,
-  onTopic,
-} from '../../../../src/shared/security/acl.ts'
+import type { Acl, Operation, ResourceType } from 'dmq-wire/security/acl'
+import { aclKey, CLUSTER_NAME, OPERATIONS, onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
 import { aclCommand, suggestedAcls } from '../../../../src/shared/security/acl-commands.ts'
 import { administersBy, authorize } from '../../../../src/shared/security/authorizer.ts'
 import fc from '../../../harness/fast-check.ts'

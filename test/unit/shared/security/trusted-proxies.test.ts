@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isPrivate } from '../../../../src/shared/security/caller.ts'
+import { isPrivate } from 'dmq-wire/security/caller'
 import { behindProxies, trustedProxiesIn } from '../../../../src/shared/security/trusted-proxies.ts'
 
 const PROXIES = trustedProxiesIn('10.1.0.0/16, ::1,127.0.0.1')

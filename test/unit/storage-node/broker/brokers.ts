@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { httpUrl } from '../../../../src/shared/base/node-address.ts'
+import { httpUrl } from 'dmq-wire/base/node-address'
 import { Strangers } from '../../../../src/shared/base/strangers.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DmqError } from '../../../../src/shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { NO_UUID } from '../../../../src/shared/protocol/kafka/fields.ts'
 import * as messages from '../../../../src/shared/protocol/peers/messages.ts'

@@ -1,6 +1,6 @@
+import { printable } from 'dmq-wire/base/printable'
+import { requestOf } from 'dmq-wire/rest/request'
 import type { VNode } from 'preact'
-import { printable } from '../../../../shared/base/printable.ts'
-import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { useSession } from '../../api/session.ts'
 import { useRead } from '../../api/use-read.ts'

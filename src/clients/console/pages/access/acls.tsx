@@ -1,8 +1,5 @@
-import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
-import { printable } from '../../../../shared/base/printable.ts'
-import { requestOf } from '../../../../shared/protocol/rest/request.ts'
-import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { printable } from 'dmq-wire/base/printable'
+import { requestOf } from 'dmq-wire/rest/request'
 import {
   type Acl,
   aclKey,
@@ -12,7 +9,10 @@ import {
   type Operation,
   type ResourceType,
   typeText,
-} from '../../../../shared/security/acl.ts'
+} from 'dmq-wire/security/acl'
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { aclCommand } from '../../../../shared/security/acl-commands.ts'
 import { allowing } from '../../../../shared/security/application-acls.ts'
 import { write } from '../../api/client.ts'

@@ -1,6 +1,6 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { VNode } from 'preact'
 import { rebalanceWaitText } from '../../../../shared/protocol/rest/rebalance-text.ts'
-import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { write } from '../../api/client.ts'
 import { useOverview } from '../../api/feed.ts'

@@ -1,6 +1,6 @@
+import { commandLine } from 'dmq-wire/base/command-line'
 import type { VNode } from 'preact'
 import type { Static } from 'typebox'
-import { commandLine } from '../../../../shared/base/command-line.ts'
 import type { PlanSchema } from '../../../../shared/protocol/rest/history-schemas.ts'
 import type { RebalanceAnswer } from '../../../../shared/protocol/rest/move-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'

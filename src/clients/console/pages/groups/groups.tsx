@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
-import { printable } from '../../../../shared/base/printable.ts'
 import type { GroupFigures } from '../../../../shared/protocol/rest/figure-schemas.ts'
 import { isNearRetention } from '../../../../shared/protocol/rest/near-retention.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'

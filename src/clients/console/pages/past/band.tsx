@@ -1,6 +1,6 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { printable } from '../../../../shared/base/printable.ts'
 import { type Look, Time } from '../../parts/basics.tsx'
 import { hrefWith } from '../../state/route.ts'
 import type { Broker } from '../brokers/broker-table.tsx'

@@ -1,5 +1,5 @@
+import { printable } from 'dmq-wire/base/printable'
 import type { VNode } from 'preact'
-import { printable } from '../../../../shared/base/printable.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { typedRequest } from '../../api/client.ts'
 import { useOverview } from '../../api/feed.ts'

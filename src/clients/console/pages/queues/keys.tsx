@@ -1,16 +1,16 @@
-import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
-import { commandLine } from '../../../../shared/base/command-line.ts'
-import { printable } from '../../../../shared/base/printable.ts'
-import type { KeyView, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
-import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { printable } from 'dmq-wire/base/printable'
+import type { KeyView, SetKeyBody } from 'dmq-wire/rest/key-schemas'
 import {
   KEY_SETTING_FLAGS,
   KEY_SETTINGS,
   keySettingsText,
   keyStopText,
   NO_KEYS,
-} from '../../../../shared/protocol/rest/texts/key-text.ts'
+} from 'dmq-wire/rest/texts/key-text'
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, queueRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Cut, Empty, Problem } from '../../parts/basics.tsx'

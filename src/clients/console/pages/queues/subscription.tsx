@@ -1,8 +1,8 @@
 // What a queue reads of its topic, and how far it is.
 
+import { printable } from 'dmq-wire/base/printable'
+import type { QueueRow, QueueView } from 'dmq-wire/rest/queue-view-schemas'
 import type { VNode } from 'preact'
-import { printable } from '../../../../shared/base/printable.ts'
-import type { QueueRow, QueueView } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { Empty, Facts, Mark } from '../../parts/basics.tsx'
 import { Opener } from '../../parts/dialog.tsx'
 import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'

@@ -1,12 +1,7 @@
-import { RequestFailed } from '../../../../shared/protocol/rest/client/request-failed.ts'
-import { TicketWriter } from '../../../../shared/protocol/rest/client/ticket-writer.ts'
-import { lineIn } from '../../../../shared/protocol/rest/lines.ts'
-import type {
-  NewRecordLine,
-  ReadLine,
-  RecordLine,
-  RecordsQuery,
-} from '../../../../shared/protocol/rest/record-schemas.ts'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import { TicketWriter } from 'dmq-wire/rest/client/ticket-writer'
+import { lineIn } from 'dmq-wire/rest/lines'
+import type { NewRecordLine, ReadLine, RecordLine, RecordsQuery } from 'dmq-wire/rest/record-schemas'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { type AsTyped, ask, linesOf, open, typedRequest } from '../../api/client.ts'
 

@@ -1,6 +1,6 @@
+import { commandLine, filledIn } from 'dmq-wire/base/command-line'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { commandLine, filledIn } from '../../../../shared/base/command-line.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../../shared/protocol/rest/schemas.ts'
 import { asTyped, write } from '../../api/client.ts'

@@ -1,5 +1,5 @@
+import { requestOf } from 'dmq-wire/rest/request'
 import type { VNode } from 'preact'
-import { requestOf } from '../../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { PartitionView } from '../../../../shared/protocol/rest/schemas.ts'
 import { useRead } from '../../api/use-read.ts'

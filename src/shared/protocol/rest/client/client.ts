@@ -1,7 +1,7 @@
-import { type PartsArgument, type RestRequest, requestOf, type Success } from '../request.ts'
-import type { AnswerOf, Route } from '../route.ts'
-import { type CallOptions, exchange } from './call.ts'
-import { asFailure, RequestFailed } from './request-failed.ts'
+import { type CallOptions, exchange } from 'dmq-wire/rest/client/call'
+import { asFailure, RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import { type PartsArgument, type RestRequest, requestOf, type Success } from 'dmq-wire/rest/request'
+import type { AnswerOf, Route } from 'dmq-wire/rest/route'
 
 const RETRY_MS = 100
 

@@ -1,5 +1,5 @@
+import type { ReadingLine, RecordLine } from 'dmq-wire/rest/record-schemas'
 import { positionText } from '../../../base/position-text.ts'
-import type { ReadingLine, RecordLine } from '../record-schemas.ts'
 
 /** How far a forward read has come, so that another request can go on from there. */
 export class ReadPosition {

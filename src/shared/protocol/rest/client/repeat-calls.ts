@@ -1,8 +1,8 @@
 /** What the library, the command line and the console do alike with repeating jobs. */
 
-import { commandLine } from '../../../base/command-line.ts'
-import type { RepeatView } from '../schedule-schemas.ts'
-import { RequestFailed } from './request-failed.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import type { RepeatView } from 'dmq-wire/rest/schedule-schemas'
 
 export function unknownRepeat(queue: string, name: string): RequestFailed {
   return new RequestFailed(

@@ -1,6 +1,6 @@
-import { scheduleNameOf } from '../../../base/schedule-name.ts'
+import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { EVERY } from 'dmq-wire/security/acl'
 import { QUEUE_TOPIC } from '../../../metadata/topic-config.ts'
-import { EVERY } from '../../../security/acl.ts'
 
 type Described = { readonly config: Readonly<Record<string, string>> }
 

@@ -1,36 +1,22 @@
+import { BrokerSchema } from 'dmq-wire/rest/broker-schemas'
+import { ALL_NODES, clusterRight, STORAGE_NODES } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
 import { StorageControllerHeartbeatAnswer, StorageControllerHeartbeatBody } from '../isr-schemas.ts'
 import { DrainProgressSchema } from '../move-schemas.ts'
-import { ALL_NODES, clusterRight, STORAGE_NODES } from '../needs.ts'
-import { metadataRoute } from '../route.ts'
 import {
-  BrokerListSchema,
   BrokerParams,
-  BrokerSchema,
   DeleteQuery,
   HeartbeatAnswer,
   HeartbeatBody,
-  ListBrokersQuery,
   PlannedWriteQuery,
   ReadQuery,
   RegisterBrokerBody,
-  WriteQuery,
 } from '../schemas.ts'
 import { ServiceHeartbeatBody, StorageHeartbeatAnswer, StorageHeartbeatBody } from '../sync-schemas.ts'
 
 /** Heartbeats need no credentials, and keep the controller busy: many long ones at once could cost it its leadership. */
 const HEARTBEAT_BYTES_MAX = 256 * 1024
-
-export const listBrokers = metadataRoute({
-  name: 'listBrokers',
-  method: 'GET',
-  path: '/brokers',
-  needs: 'login',
-  schema: {
-    summary: 'Brokers by id.',
-    querystring: ListBrokersQuery,
-    response: { 200: BrokerListSchema },
-  },
-})
 
 export const describeBroker = metadataRoute({
   name: 'describeBroker',

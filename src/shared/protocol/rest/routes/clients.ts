@@ -1,11 +1,12 @@
+import { NameQuery } from 'dmq-wire/rest/named-path'
+import { clusterRight, groupRight, STORAGE_NODES, transactionRight } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
 import { GroupList, GroupParams, GroupView, ResetAnswer, ResetBody } from '../group-schemas.ts'
 import { LostTransactionParams, OutcomeBody } from '../log-schemas.ts'
-import { NameQuery } from '../named-path.ts'
-import { clusterRight, groupRight, STORAGE_NODES, transactionRight } from '../needs.ts'
 import { AllocateProducerIdsBody, ProducerIdBlock } from '../producer-id-schemas.ts'
 import { ChangeQuotaBody, QuotasSchema } from '../quota-schemas.ts'
-import { metadataRoute } from '../route.ts'
-import { ReadQuery, WriteQuery } from '../schemas.ts'
+import { ReadQuery } from '../schemas.ts'
 import { TransactionList, TransactionParams, TransactionView } from '../transaction-schemas.ts'
 
 export const allocateProducerIds = metadataRoute({

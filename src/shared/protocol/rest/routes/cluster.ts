@@ -1,11 +1,13 @@
-import { onCluster, onGroup } from '../../../security/acl.ts'
+import { ALL_NODES, clusterRight, rights, textIn } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
+import { onCluster, onGroup } from 'dmq-wire/security/acl'
 import { ChangesAnswer, ChangesBody } from '../change-schemas.ts'
 import { ChangeConfigsBody, ConfigsSchema } from '../config-schemas.ts'
 import { FeaturesSchema, UpdateFeaturesBody } from '../feature-schemas.ts'
-import { ALL_NODES, clusterRight, onTopicIn, rights, textIn } from '../needs.ts'
 import { MetadataProcesses } from '../node-schemas.ts'
-import { metadataRoute } from '../route.ts'
-import { ClusterSchema, ClusterSummarySchema, ControllerSchema, ReadQuery, WriteQuery } from '../schemas.ts'
+import { ClusterSchema, ClusterSummarySchema, ControllerSchema, ReadQuery } from '../schemas.ts'
+import { onTopicIn } from '../topic-config-needs.ts'
 
 export const describeCluster = metadataRoute({
   name: 'describeCluster',

@@ -1,9 +1,9 @@
-import { onCluster, onGroup, onTransaction } from '../../../security/acl.ts'
+import { NameQuery } from 'dmq-wire/rest/named-path'
+import { clusterRight, evenIfOpen, METADATA_NODES, nameOf, rights } from 'dmq-wire/rest/needs'
+import { storageRoute } from 'dmq-wire/rest/route'
+import { onCluster, onGroup, onTransaction } from 'dmq-wire/security/acl'
 import { CommitBody, GroupAnswer, GroupList, GroupParams } from '../group-schemas.ts'
 import { LostTransactionParams, OutcomeBody } from '../log-schemas.ts'
-import { NameQuery } from '../named-path.ts'
-import { clusterRight, evenIfOpen, METADATA_NODES, nameOf, rights } from '../needs.ts'
-import { storageRoute } from '../route.ts'
 import { TransactionList, TransactionParams, TransactionView } from '../transaction-schemas.ts'
 
 export const listCoordinatedGroups = storageRoute({

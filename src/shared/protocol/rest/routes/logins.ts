@@ -1,8 +1,8 @@
+import { closed } from 'dmq-wire/rest/fields'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
 import Type from 'typebox'
-import { closed } from '../fields.ts'
 import { RightsQuery, RightsView } from '../overview-schemas.ts'
-import { metadataRoute } from '../route.ts'
-import { WriteQuery } from '../schemas.ts'
 import { CallerView, CookieQuery, LoginBody, TokenView } from '../security-schemas.ts'
 import {
   BeginInBrowserBody,

@@ -1,3 +1,6 @@
+import { clusterRight } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
 import {
   ElectionsAnswer,
   ElectionsBody,
@@ -11,9 +14,7 @@ import {
   RebalanceBody,
   RebalanceState,
 } from '../move-schemas.ts'
-import { clusterRight } from '../needs.ts'
-import { metadataRoute } from '../route.ts'
-import { PlannedWriteQuery, ReadQuery, WriteQuery } from '../schemas.ts'
+import { PlannedWriteQuery, ReadQuery } from '../schemas.ts'
 
 export const electLeaders = metadataRoute({
   name: 'electLeaders',

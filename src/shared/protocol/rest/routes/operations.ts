@@ -1,5 +1,5 @@
-import { clusterRight } from '../needs.ts'
-import { rootRoute } from '../route.ts'
+import { clusterRight } from 'dmq-wire/rest/needs'
+import { rootRoute } from 'dmq-wire/rest/route'
 import { ReadinessSchema } from '../schemas.ts'
 
 export const live = rootRoute({

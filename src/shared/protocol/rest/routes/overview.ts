@@ -1,5 +1,10 @@
+import type { LinesResponse } from 'dmq-wire/rest/lines'
+import { NameQuery } from 'dmq-wire/rest/named-path'
+import { clusterRight, groupRight, rights, textIn, topicRight, WHOLE_METADATA } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
+import { onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
 import Type from 'typebox'
-import { onCluster, onGroup, onTopic } from '../../../security/acl.ts'
 import {
   GroupFiguresList,
   GroupFiguresQuery,
@@ -17,9 +22,6 @@ import {
   PlanBody,
   PlanSchema,
 } from '../history-schemas.ts'
-import type { LinesResponse } from '../lines.ts'
-import { NameQuery } from '../named-path.ts'
-import { clusterRight, groupRight, rights, textIn, topicRight, WHOLE_METADATA } from '../needs.ts'
 import {
   ClusterFindings,
   DiffQuery,
@@ -31,8 +33,7 @@ import {
   Steps,
   StepsQuery,
 } from '../overview-schemas.ts'
-import { metadataRoute } from '../route.ts'
-import { BrokerParams, ReadQuery, WriteQuery } from '../schemas.ts'
+import { BrokerParams, ReadQuery } from '../schemas.ts'
 import { Servers } from '../server-schemas.ts'
 
 const PULSES: LinesResponse<Pulse> = {

@@ -1,4 +1,5 @@
-import { clusterRight, evenIfOpen, METADATA_NODES } from '../needs.ts'
+import { clusterRight, evenIfOpen, METADATA_NODES } from 'dmq-wire/rest/needs'
+import { raftRoute } from 'dmq-wire/rest/route'
 import {
   AppendAnswer,
   AppendBody,
@@ -15,7 +16,6 @@ import {
   VoteAnswer,
   VoteBody,
 } from '../raft-schemas.ts'
-import { raftRoute } from '../route.ts'
 
 export const append = raftRoute({
   name: 'append',

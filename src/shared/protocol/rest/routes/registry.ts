@@ -1,9 +1,10 @@
 // The REST API of Confluent's Schema Registry. Storage nodes serve it at their root, and metadata nodes relay it.
 
+import { clusterRight, evenIfOpen, METADATA_NODES, rights, textIn, type Unchecked } from 'dmq-wire/rest/needs'
+import { registryRoute, relayed, storageRoute } from 'dmq-wire/rest/route'
+import type { Need, Operation } from 'dmq-wire/security/acl'
+import { onCluster } from 'dmq-wire/security/acl'
 import Type from 'typebox'
-import type { Need, Operation } from '../../../security/acl.ts'
-import { onCluster } from '../../../security/acl.ts'
-import { clusterRight, evenIfOpen, METADATA_NODES, rights, textIn, type Unchecked } from '../needs.ts'
 import {
   ConfigAnswer,
   ConfigBody,
@@ -19,7 +20,6 @@ import {
   Verdict,
   VersionParams,
 } from '../registry-schemas.ts'
-import { registryRoute, relayed, storageRoute } from '../route.ts'
 import { readingRight, settingsRight, subjectRight } from '../subject-rights.ts'
 
 const Names = Type.Array(Type.String())

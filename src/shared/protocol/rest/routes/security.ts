@@ -1,7 +1,8 @@
+import { clusterRight, METADATA_NODES } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute, storageRoute } from 'dmq-wire/rest/route'
 import { FindingsSchema } from '../history-schemas.ts'
-import { clusterRight, METADATA_NODES } from '../needs.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
-import { ReadQuery, WriteQuery } from '../schemas.ts'
+import { ReadQuery } from '../schemas.ts'
 import {
   AclList,
   AclsQuery,

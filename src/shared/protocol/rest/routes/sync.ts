@@ -1,6 +1,6 @@
+import { clusterRight, WHOLE_METADATA } from 'dmq-wire/rest/needs'
+import { metadataRoute } from 'dmq-wire/rest/route'
 import Type from 'typebox'
-import { clusterRight, WHOLE_METADATA } from '../needs.ts'
-import { metadataRoute } from '../route.ts'
 import { NotModified } from '../schemas.ts'
 import type { SyncAnswer } from '../storage-update.ts'
 import {

@@ -1,8 +1,9 @@
+import { closed, Id, Nullable, open, Text, Version } from 'dmq-wire/rest/fields'
+import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute, storageRoute } from 'dmq-wire/rest/route'
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, open, Text, Version } from '../fields.ts'
-import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from '../needs.ts'
-import { metadataRoute, storageRoute } from '../route.ts'
-import { ReadQuery, WriteQuery } from '../schemas.ts'
+import { ReadQuery } from '../schemas.ts'
 
 const Sender = { brokerId: Id, brokerEpoch: Version }
 const Signed = Type.Integer({ minimum: -1, maximum: Number.MAX_SAFE_INTEGER })

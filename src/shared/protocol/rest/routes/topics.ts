@@ -1,19 +1,19 @@
-import { Type } from 'typebox'
-import { onCluster, onTopic } from '../../../security/acl.ts'
-import { DeletedRangesBody } from '../deletion-schemas.ts'
-import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../isr-schemas.ts'
-import { CopyList, TopicLogs } from '../log-schemas.ts'
 import {
   clusterRight,
-  needsOfTopicConfig,
   rights,
   STORAGE_NODES,
   textIn,
   topicOrClusterRight,
   topicRight,
-} from '../needs.ts'
+} from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
+import { onCluster, onTopic } from 'dmq-wire/security/acl'
+import { Type } from 'typebox'
+import { DeletedRangesBody } from '../deletion-schemas.ts'
+import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../isr-schemas.ts'
+import { CopyList, TopicLogs } from '../log-schemas.ts'
 import { TopicConfigs } from '../overview-schemas.ts'
-import { metadataRoute } from '../route.ts'
 import {
   AlterPartitionsAnswer,
   AlterPartitionsBody,
@@ -32,8 +32,8 @@ import {
   UpdatedTopicSchema,
   UpdateTopicBody,
   ValidTopicSchema,
-  WriteQuery,
 } from '../schemas.ts'
+import { needsOfTopicConfig } from '../topic-config-needs.ts'
 
 export const alterPartitions = metadataRoute({
   name: 'alterPartitions',

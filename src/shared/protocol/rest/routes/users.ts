@@ -1,10 +1,11 @@
+import { closed } from 'dmq-wire/rest/fields'
+import { NameQuery } from 'dmq-wire/rest/named-path'
+import { clusterRight, isSelf, nameOf, rights } from 'dmq-wire/rest/needs'
+import { WriteQuery } from 'dmq-wire/rest/queries'
+import { metadataRoute } from 'dmq-wire/rest/route'
+import { onCluster } from 'dmq-wire/security/acl'
 import Type from 'typebox'
-import { onCluster } from '../../../security/acl.ts'
-import { closed } from '../fields.ts'
-import { NameQuery } from '../named-path.ts'
-import { clusterRight, isSelf, nameOf, rights } from '../needs.ts'
-import { metadataRoute } from '../route.ts'
-import { ReadQuery, WriteQuery } from '../schemas.ts'
+import { ReadQuery } from '../schemas.ts'
 import {
   ChangeUserBody,
   CreateUserBody,

@@ -1,7 +1,7 @@
 // The words for the jobs of a flow, which commands, console and explanations share.
 
-import { counted } from '../../../base/counted.ts'
-import type { FlowJob } from '../flow-schemas.ts'
+import { counted } from 'dmq-wire/base/counted'
+import type { FlowJob } from 'dmq-wire/rest/flow-schemas'
 
 export function flowStateText({ phase, openChildren, isQueuePaused }: FlowJob): string {
   if (phase === 'available' && isQueuePaused) return 'available, but its queue is paused'

@@ -1,10 +1,10 @@
 // What a shorter retention would delete at once, as commands and console say it before the change.
 
-import { counted } from '../../../base/counted.ts'
+import { counted } from 'dmq-wire/base/counted'
+import { timeText } from 'dmq-wire/base/time-text'
+import type { AnswerOf } from 'dmq-wire/rest/route'
 import { sizeText } from '../../../base/size-text.ts'
-import { timeText } from '../../../base/time-text.ts'
 import type { Shortening } from '../../../metadata/retention-config.ts'
-import type { AnswerOf } from '../route.ts'
 import type * as routes from '../routes.ts'
 
 export type ShortenedTopic = Shortening & {

@@ -1,4 +1,4 @@
-import type { Schemas } from '../route.ts'
+import type { Schemas } from 'dmq-wire/rest/route'
 import { type RouteAddress, subjectOf } from './route-subjects.ts'
 import { type DocumentedSchema, descriptionOf, type Field, fieldsOf, typeOf } from './schema-fields.ts'
 

@@ -1,4 +1,4 @@
-import type { Needs } from '../needs.ts'
+import type { Needs } from 'dmq-wire/rest/needs'
 
 export const INTERNAL = 'Internal'
 const REGISTRY = 'Schema registry'

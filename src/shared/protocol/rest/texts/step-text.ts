@@ -1,5 +1,5 @@
-import type { JobStep } from '../durable-schemas.ts'
-import type { JobStatus } from '../status-schemas.ts'
+import type { JobStep } from 'dmq-wire/rest/durable-schemas'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 
 /** Null: the job is in no wait. Names are empty for a caller who may not read it. */
 export function waitText({ wait }: JobStatus): string | null {

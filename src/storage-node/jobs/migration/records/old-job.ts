@@ -1,8 +1,8 @@
 // What an old record is to its queue. Unlike an event it may be the run of a job that has a status, or have had attempts.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { contentOf } from 'dmq-wire/rest/record-line'
 import type { ReadRecord } from '../../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
-import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
 import { reservationOf } from '../../log/id-holders.ts'
 import { isAt, type Position } from '../../rules/attempt.ts'
 import { finishedDirectly } from '../../rules/lock-steps.ts'

@@ -2,7 +2,7 @@
 // finished, and passes over those that it has. The group is only read until the cursor is behind all *old records*: those that the
 // topic had at that moment. So each of them becomes one job, by the same commits as any event.
 
-import { DmqError } from '../../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import type { Topic } from '../../../../shared/metadata/topic.ts'
 import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN, type Unknown } from '../../../broker/peer-client.ts'

@@ -1,8 +1,8 @@
 // What acknowledgements do to the statuses of their jobs.
 
+import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { unstoredResultReason } from 'dmq-wire/rest/status-limits'
 import type { Changed, Ending } from '../../../../shared/protocol/peers/leader-messages.ts'
-import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { unstoredResultReason } from '../../../../shared/protocol/rest/status-limits.ts'
 import type { Status } from '../../rules/status.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'

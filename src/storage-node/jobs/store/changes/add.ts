@@ -1,10 +1,10 @@
 // Adds a job, unless its id or its note is taken.
 
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import { tooLargeFor } from 'dmq-wire/rest/status-limits'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
 import { contentBytes } from '../../../../shared/protocol/kafka/records.ts'
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
-import { tooLargeFor } from '../../../../shared/protocol/rest/status-limits.ts'
 import { delayedRecordOf, reservationOf } from '../../log/id-holders.ts'
 import { keyBytesOf } from '../../log/job-keys.ts'
 import type { Parent } from '../../rules/family.ts'

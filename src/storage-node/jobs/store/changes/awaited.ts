@@ -1,5 +1,5 @@
-import type { Change } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import type { AwaitedChange } from '../../../../shared/protocol/rest/pending-schemas.ts'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
+import type { AwaitedChange } from 'dmq-wire/rest/pending-schemas'
 import type { Effects } from '../effects.ts'
 
 /** Returns what other jobs have to hear because of the effects from `since` on; null: nothing. */

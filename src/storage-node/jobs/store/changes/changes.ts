@@ -1,9 +1,9 @@
 // What clients can do with jobs. Each change is judged before any of it is done.
 
-import { commandLine } from '../../../../shared/base/command-line.ts'
-import type { Soon } from '../../../../shared/base/soon.ts'
-import type { Change, ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { NEXT_RUN, STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import type { Soon } from 'dmq-wire/base/soon'
+import type { Change, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { NEXT_RUN, STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { partRecord } from '../../log/job-keys.ts'
 import { childCount } from '../../rules/family.ts'
 import { logAfter, shownLineCount } from '../../rules/job-log.ts'

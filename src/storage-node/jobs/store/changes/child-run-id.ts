@@ -1,4 +1,4 @@
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import { idHash } from '../../log/id-hash.ts'
 
 /** A retry or a restore may add a child again. With a run id from a clock, its handler would take it for other work. */

@@ -1,14 +1,10 @@
 // Gives a job children, and takes them away.
 
-import { commandLine } from '../../../../shared/base/command-line.ts'
-import { FLOW_LIMITS, tooManyQueues } from '../../../../shared/protocol/rest/flow-limits.ts'
-import type {
-  ChangeError,
-  ChangeOf,
-  ChangeResult,
-} from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import { FLOW_LIMITS, tooManyQueues } from 'dmq-wire/rest/flow-limits'
+import type { ChangeError, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { hashOf } from '../../log/job-keys.ts'
 import {
   branchBelow,

@@ -1,6 +1,6 @@
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { resultFault } from 'dmq-wire/rest/status-limits'
 import type { Ending } from '../../../../shared/protocol/peers/leader-messages.ts'
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { resultFault } from '../../../../shared/protocol/rest/status-limits.ts'
 import { type AttemptName, isAttempt } from '../../rules/attempt.ts'
 import { type End as EndCommand, isGivingBack, mayRepeat } from '../../rules/attempt-steps.ts'
 import type { Family } from '../../rules/family.ts'

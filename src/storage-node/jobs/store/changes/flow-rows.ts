@@ -1,6 +1,6 @@
 // How the links, reports and orders of flows are stored in a schedule.
 
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import { hashOf } from '../../log/job-keys.ts'
 import type { ChildOrder, Link, Parent, Probe, Report } from '../../rules/family.ts'
 import type { Status } from '../../rules/status.ts'

@@ -1,7 +1,7 @@
 // The counts of finished jobs by the minute. The present one is among the counters, and the earlier ones have a row.
 
-import type { ChangeOf } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import type { ReadAnswer } from '../../../../shared/protocol/rest/job-read-schemas.ts'
+import type { ChangeOf } from 'dmq-wire/rest/job-change-schemas'
+import type { ReadAnswer } from 'dmq-wire/rest/job-read-schemas'
 import { minutesAfter } from '../../rules/minutes.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'

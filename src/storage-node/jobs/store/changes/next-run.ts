@@ -1,13 +1,8 @@
 // Keeps a job scheduler of BullMQ going when a worker of another library takes its job.
 
-import {
-  movedOn,
-  schedulerIn,
-  schedulerJobId,
-  schedulerNoteName,
-} from '../../../../shared/protocol/rest/bullmq-schedulers.ts'
-import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
-import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
+import { movedOn, schedulerIn, schedulerJobId, schedulerNoteName } from 'dmq-wire/rest/bullmq-schedulers'
+import { contentOf } from 'dmq-wire/rest/record-line'
+import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
 import { parsedJson } from '../../../../shared/where/comparison.ts'
 import { nextTimeOf } from '../../repeating/scheduler-rules.ts'
 import type { Status } from '../../rules/status.ts'

@@ -1,7 +1,7 @@
 // What clients store beside the jobs: notes, and events of their own.
 
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { hasKind } from '../../log/job-keys.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { pageOf } from '../reads/views.ts'

@@ -1,7 +1,7 @@
 // BullMQ's changes of the oldest jobs in one state, a page for each request.
 
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import type { Status } from '../../rules/status.ts'
 import { isCancelled, isFinished, isInBackoff, listOf, stateOf } from '../../rules/status.ts'
 import { countOf, pageOf } from '../reads/views.ts'

@@ -1,5 +1,5 @@
-import { WINDOW_NOTES } from '../../../../shared/protocol/rest/status-limits.ts'
-import type { RateWindow } from '../../../../shared/protocol/rest/take-schemas.ts'
+import { WINDOW_NOTES } from 'dmq-wire/rest/status-limits'
+import type { RateWindow } from 'dmq-wire/rest/take-schemas'
 import type { Status } from '../../rules/status.ts'
 import type { Store } from '../store.ts'
 import type { StoredNote, Transaction } from '../transaction.ts'

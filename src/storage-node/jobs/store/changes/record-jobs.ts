@@ -1,11 +1,11 @@
 // Jobs that begin as records: the events of a subscription, and what is due in the schedule of its queue.
 
-import { firstCharacters } from '../../../../shared/base/characters.ts'
+import { firstCharacters } from 'dmq-wire/base/characters'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
+import { contentOf } from 'dmq-wire/rest/record-line'
+import { NAME_HEADER, STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { contentBytes, type KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
-import { NO_PARTITION } from '../../../../shared/protocol/rest/job-limits.ts'
-import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
-import { NAME_HEADER, STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
 import type { OwnRecord } from '../../log/job-keys.ts'
 import { partRecord } from '../../log/job-keys.ts'
 import type { DueRun } from '../../repeating/repeat-rules.ts'

@@ -1,14 +1,10 @@
 // One request of changes within a transaction, which other requests may share.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { Soon } from '../../../../shared/base/soon.ts'
-import { after } from '../../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
+import { after } from 'dmq-wire/base/soon'
+import type { ChangeError, ChangeResult, ChangesBody } from 'dmq-wire/rest/job-change-schemas'
 import type { Changed } from '../../../../shared/protocol/peers/leader-messages.ts'
-import type {
-  ChangeError,
-  ChangeResult,
-  ChangesBody,
-} from '../../../../shared/protocol/rest/job-change-schemas.ts'
 import { stateOf } from '../../rules/status.ts'
 import { requestOf, turnOf } from '../../rules/table/turn.ts'
 import { capacityCheck, withoutLimit } from '../capacity.ts'

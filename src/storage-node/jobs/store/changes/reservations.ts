@@ -1,7 +1,7 @@
 // The id of a unique job stays reserved after its status is gone, so a note holds it.
 
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { reservationOf } from '../../log/id-holders.ts'
 import type { Status } from '../../rules/status.ts'
 import type { OpenTransaction, StoredNote, Transaction } from '../transaction.ts'

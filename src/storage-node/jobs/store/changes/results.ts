@@ -1,6 +1,6 @@
 // A large result has a record of its own. The status and the event of its job name that, so it is written once.
 
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { rowNameOf, rowRecord } from '../../log/job-keys.ts'
 import { partsIdOf } from '../../rules/names.ts'
 import type { Status } from '../../rules/status.ts'

@@ -1,8 +1,8 @@
 // What any sender may do to a job that waits for its first run: replace it, cancel it, or move it.
 
+import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
 import type { MOVE_RESULTS } from '../../../../shared/protocol/peers/job-codes.ts'
-import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
 import { reservationOf } from '../../log/id-holders.ts'
 import { unlessNotReady } from '../../log/not-ready.ts'
 import { isDelayedParent } from '../../rules/parent-steps.ts'

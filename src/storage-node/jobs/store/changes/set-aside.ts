@@ -1,8 +1,8 @@
 // How an id passes from one job to another. No job is erased for that but a completed one, or one that its sender replaces.
 
+import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { assert } from '../../../../shared/base/assert.ts'
-import type { ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
 import { reservationOf } from '../../log/id-holders.ts'
 import { takesIdUntilDone } from '../../log/run-id.ts'
 import type { Position } from '../../rules/attempt.ts'

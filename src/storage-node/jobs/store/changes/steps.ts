@@ -1,18 +1,15 @@
 // The steps that all ways of changing a job share.
 
-import { DELAY_MS_MAX, tooFarAhead } from '../../../../shared/base/due-time.ts'
+import { DELAY_MS_MAX, tooFarAhead } from 'dmq-wire/base/due-time'
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import { deduplicationIdIn, successorNoteName } from 'dmq-wire/rest/bullmq-deduplication'
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import { bytesOf } from 'dmq-wire/rest/record-line'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { jsonBytesAtMost } from '../../../../shared/base/json-size.ts'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
 import { headerIn } from '../../../../shared/protocol/kafka/scheduled-record.ts'
-import {
-  deduplicationIdIn,
-  successorNoteName,
-} from '../../../../shared/protocol/rest/bullmq-deduplication.ts'
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { STATUS_LIMITS } from '../../../../shared/protocol/rest/status-limits.ts'
 import { idHash } from '../../log/id-hash.ts'
 import type { Deletion } from '../../rules/life.ts'
 import { advance, type Command, outcomeOfWait } from '../../rules/life.ts'

@@ -1,6 +1,6 @@
 // What a child reports to its parent. The report is stored in the commit of its cause.
 
-import { tooLargeFor } from '../../../../shared/protocol/rest/status-limits.ts'
+import { tooLargeFor } from 'dmq-wire/rest/status-limits'
 import type { Parent } from '../../rules/family.ts'
 import type { Deletion } from '../../rules/life.ts'
 import { givenIdOf } from '../../rules/names.ts'

@@ -1,9 +1,9 @@
 // The events that a job has published are rows of their own, from the commit of its completion until they are in their topic. So no removal
 // of the job takes them along.
 
+import type { CheckedEvent } from 'dmq-wire/rest/durable-schemas'
+import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
-import type { CheckedEvent } from '../../../../shared/protocol/rest/durable-schemas.ts'
-import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
 import { hashOf } from '../../log/job-keys.ts'
 import type { Row, StatusTable } from '../../rules/table/status-table.ts'
 import { turnOf } from '../../rules/table/turn.ts'

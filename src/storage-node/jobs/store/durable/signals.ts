@@ -1,7 +1,7 @@
 // A signal and the wait for it meet in whichever order they come: each looks for the other in the transaction that stores it.
 
-import { SIGNAL_KEEP_MS } from '../../../../shared/base/durable-limits.ts'
-import type { ChangeOf, ChangeResult } from '../../../../shared/protocol/rest/job-change-schemas.ts'
+import { SIGNAL_KEEP_MS } from 'dmq-wire/base/durable-limits'
+import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { type Addressee, takenBy, withSignal } from '../../rules/mailbox.ts'
 import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isFinished, isScheduled, type Status } from '../../rules/status.ts'

@@ -1,7 +1,7 @@
 // Each step of a job is a record that names the one before it. So to store one costs its own size, and takes no memory.
 
-import { limitFault } from '../../../../shared/base/durable-limits.ts'
-import type { JobStep } from '../../../../shared/protocol/rest/durable-schemas.ts'
+import { limitFault } from 'dmq-wire/base/durable-limits'
+import type { JobStep } from 'dmq-wire/rest/durable-schemas'
 import { partRecord } from '../../log/job-keys.ts'
 import { partsIdOf } from '../../rules/names.ts'
 import type { Status } from '../../rules/status.ts'

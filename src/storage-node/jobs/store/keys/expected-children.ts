@@ -1,7 +1,7 @@
 // A flow is accepted with its root, and its children are added later. Until then they count towards the limits of their keys here.
 
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { hashOf } from '../../log/job-keys.ts'
 import { jobsMaxOf } from '../../rules/keys/lane.ts'
 import { isLive, isUnborn } from '../../rules/table/link-rows.ts'

@@ -1,8 +1,8 @@
 // How long the jobs of a queue with keys have waited, and for what.
 
+import type { KeyCounts } from 'dmq-wire/rest/queue-view-schemas'
 import { firstOf } from '../../../../shared/base/heap.ts'
 import { lowerBound } from '../../../../shared/base/lower-bound.ts'
-import type { KeyCounts } from '../../../../shared/protocol/rest/queue-view-schemas.ts'
 import type { KeyLanes, Lane } from '../../rules/keys/key-lanes.ts'
 import { isHeld } from '../../rules/keys/lane.ts'
 import type { Row, StatusTable } from '../../rules/table/status-table.ts'

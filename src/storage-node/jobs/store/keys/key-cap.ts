@@ -1,14 +1,10 @@
 // The limit for the unfinished jobs of one key. A child is judged with its flow, and never again: its parent would shut it out.
 
+import type { ChangeError, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
+import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
 import type { KeyCapacityRequest } from '../../../../shared/protocol/peers/flow-messages.ts'
-import type {
-  ChangeError,
-  ChangeOf,
-  ChangeResult,
-} from '../../../../shared/protocol/rest/job-change-schemas.ts'
-import type { Descendant } from '../../../../shared/protocol/rest/new-job-schemas.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { NEXT_RUN } from '../../../../shared/protocol/rest/status-limits.ts'
 import { jobsMaxOf } from '../../rules/keys/lane.ts'
 import { isFinished, type Status } from '../../rules/status.ts'
 import type { Row } from '../../rules/table/status-table.ts'

@@ -1,7 +1,7 @@
 // What lanes do not keep of a key, since only those who watch a queue ask for it: its dead jobs, its last failure, and its name.
 
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { nextTurn } from '../../../../shared/io/in-steps.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import type { Lane } from '../../rules/keys/key-lanes.ts'
 import type { Status } from '../../rules/status.ts'
 import type { StatusTable } from '../../rules/table/status-table.ts'

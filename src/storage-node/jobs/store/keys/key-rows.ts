@@ -1,13 +1,13 @@
 // What a queue stores of a key. Each row has in its placing all that its lane needs.
 
+import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
+import type { KeySettings, SetKeyBody } from 'dmq-wire/rest/key-schemas'
+import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
+import type { Content } from 'dmq-wire/rest/record-schemas'
+import { KEY_SETTINGS } from 'dmq-wire/rest/texts/key-text'
 import { rateIn } from '../../../../shared/metadata/share-config.ts'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
-import { SCHEDULE_HEADERS } from '../../../../shared/protocol/kafka/schedule-headers.ts'
 import { headerIn } from '../../../../shared/protocol/kafka/scheduled-record.ts'
-import type { KeySettings, SetKeyBody } from '../../../../shared/protocol/rest/key-schemas.ts'
-import { bytesOf, contentOf } from '../../../../shared/protocol/rest/record-line.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
-import { KEY_SETTINGS } from '../../../../shared/protocol/rest/texts/key-text.ts'
 import { shownRecord } from '../../../delivery/shown-record.ts'
 import { PAUSED } from '../../rules/keys/lane.ts'
 import type { Status } from '../../rules/status.ts'

@@ -1,9 +1,9 @@
 // What those who watch a queue are told of its keys.
 
-import { REASON_LENGTH_MAX } from '../../../../shared/base/failure-limits.ts'
+import { REASON_LENGTH_MAX } from 'dmq-wire/base/failure-limits'
+import { lastSetbackOf } from 'dmq-wire/rest/found-job'
+import type { KEY_ORDERS, KeyList, KeysAsked, KeyView } from 'dmq-wire/rest/key-schemas'
 import { firstOf } from '../../../../shared/base/heap.ts'
-import { lastSetbackOf } from '../../../../shared/protocol/rest/found-job.ts'
-import type { KEY_ORDERS, KeyList, KeysAsked, KeyView } from '../../../../shared/protocol/rest/key-schemas.ts'
 import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
 import { Lane } from '../../rules/keys/key-lanes.ts'
 import { endOf, jobsMaxOf, type KeyRules, NO_KEY, stopOf } from '../../rules/keys/lane.ts'

@@ -1,7 +1,7 @@
-import { DmqError } from '../../../../shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
+import { bytesOf } from 'dmq-wire/rest/record-line'
+import type { Content } from 'dmq-wire/rest/record-schemas'
 import { digestOf } from '../../../../shared/io/fingerprint.ts'
-import { bytesOf } from '../../../../shared/protocol/rest/record-line.ts'
-import type { Content } from '../../../../shared/protocol/rest/record-schemas.ts'
 import { idHashOfDigest } from '../../log/id-hash.ts'
 
 /** `hash`: as the rows of its jobs have it. */

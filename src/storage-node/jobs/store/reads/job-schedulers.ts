@@ -4,7 +4,7 @@ import {
   schedulerIn,
   schedulerJobId,
   schedulerNoteName,
-} from '../../../../shared/protocol/rest/bullmq-schedulers.ts'
+} from 'dmq-wire/rest/bullmq-schedulers'
 import { unfinishedRowOf } from '../../log/id-holders.ts'
 import { nextTimeOf } from '../../repeating/scheduler-rules.ts'
 import type { Row } from '../../rules/table/status-table.ts'

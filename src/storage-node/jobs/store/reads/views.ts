@@ -1,6 +1,6 @@
 // What clients read of jobs.
 
-import type { Soon } from '../../../../shared/base/soon.ts'
+import type { Soon } from 'dmq-wire/base/soon'
 import type {
   EventsAnswer,
   JobEvent,
@@ -8,10 +8,10 @@ import type {
   ReadAnswer,
   ReadBody,
   TrackedCounts,
-} from '../../../../shared/protocol/rest/job-read-schemas.ts'
-import { contentOf } from '../../../../shared/protocol/rest/record-line.ts'
-import { STATUS_LIMITS, WAITING_CHILDREN } from '../../../../shared/protocol/rest/status-limits.ts'
-import type { JobStatus } from '../../../../shared/protocol/rest/status-schemas.ts'
+} from 'dmq-wire/rest/job-read-schemas'
+import { contentOf } from 'dmq-wire/rest/record-line'
+import { STATUS_LIMITS, WAITING_CHILDREN } from 'dmq-wire/rest/status-limits'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import type { ChildName } from '../../rules/family.ts'
 import { droppedNotice, shownLineCount } from '../../rules/job-log.ts'
 import { runIdOfJob } from '../../rules/names.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { DmqError } from '../../../../../src/shared/base/errors.ts'
+import { DmqError } from 'dmq-wire/base/errors'
 import { membersOf } from '../../../../../src/shared/metadata/replication.ts'
 import { SESSION_MS, Stage } from '../stage.ts'
 

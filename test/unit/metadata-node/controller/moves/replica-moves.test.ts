@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { DmqError } from 'dmq-wire/base/errors'
 import { ReplicaMoves } from '../../../../../src/metadata-node/controller/moves/replica-moves.ts'
-import { DmqError } from '../../../../../src/shared/base/errors.ts'
 import { movesUnderWay, Stage, WRITE } from '../stage.ts'
 
 const isCode = (code: string) => (error: unknown) => error instanceof DmqError && error.code === code

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DmqError } from 'dmq-wire/base/errors'
 import { placePartitions } from '../../../../../src/metadata-node/controller/placement/place-partitions.ts'
 import type { BrokerLoad } from '../../../../../src/metadata-node/controller/placement/view.ts'
-import { DmqError } from '../../../../../src/shared/base/errors.ts'
 import fc from '../../../../harness/fast-check.ts'
 import { type BrokerGiven, countsOf, crowding, loadsOf, someBrokers } from './views.ts'
 

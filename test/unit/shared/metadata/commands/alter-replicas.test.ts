@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { ErrorCode } from '../../../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import { brokerProcess, type Intent, Machine, moved, raised, resultsOf } from '../machine.ts'
 
 /** Topic `t` with one partition on brokers 1 and 2; brokers 3, 4 and 5 hold nothing. */

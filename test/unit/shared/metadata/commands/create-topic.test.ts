@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { ErrorCode } from '../../../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import { PARTITIONS_PER_REQUEST_MAX } from '../../../../../src/shared/metadata/commands/create-topic.ts'
 import { REPLICATION_FACTOR_MAX } from '../../../../../src/shared/metadata/replication.ts'
 import { renderTopic } from '../../../../../src/shared/protocol/rest/metadata-json.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { ErrorCode } from '../../../../../src/shared/base/errors.ts'
+import type { ErrorCode } from 'dmq-wire/base/errors'
 import { brokerProcess, drained, type Intent, Machine, moved, resultsOf } from '../machine.ts'
 
 type Named = { readonly topic: string; readonly partition: number }

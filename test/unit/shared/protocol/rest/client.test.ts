@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Sent } from '../../../../../src/shared/protocol/rest/client/call.ts'
+import type { Sent } from 'dmq-wire/rest/client/call'
+import { type RestAnswer, type RestRequest, requestOf } from 'dmq-wire/rest/request'
 import { type ClientOptions, RestClient } from '../../../../../src/shared/protocol/rest/client/client.ts'
-import {
-  type RestAnswer,
-  type RestRequest,
-  requestOf,
-} from '../../../../../src/shared/protocol/rest/request.ts'
 import * as routes from '../../../../../src/shared/protocol/rest/routes.ts'
 
 type Reply = RestAnswer | Error

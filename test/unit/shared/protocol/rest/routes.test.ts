@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { lineIn } from 'dmq-wire/rest/lines'
+import { requestOf, targetOf } from 'dmq-wire/rest/request'
+import { type AnswerOf, metadataRoute, paramsIn, type Route } from 'dmq-wire/rest/route'
 import { bundleConsole } from '../../../../../src/server/console/bundle.ts'
-import { lineIn } from '../../../../../src/shared/protocol/rest/lines.ts'
-import { requestOf, targetOf } from '../../../../../src/shared/protocol/rest/request.ts'
-import {
-  type AnswerOf,
-  metadataRoute,
-  paramsIn,
-  type Route,
-} from '../../../../../src/shared/protocol/rest/route.ts'
 import * as routes from '../../../../../src/shared/protocol/rest/routes.ts'
 import type { ChangeRequest } from '../../../../../src/storage-node/node/client-changes.ts'
 

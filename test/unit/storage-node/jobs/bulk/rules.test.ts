@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { PHASES_OF } from '../../../../../src/shared/protocol/rest/job-phases.ts'
+import { PHASES_OF } from 'dmq-wire/rest/job-phases'
 import { verdictOn } from '../../../../../src/storage-node/jobs/bulk/rules.ts'
 
 const SHOWN = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { flowFault, levelsOf } from '../../../../../src/shared/protocol/rest/flow-limits.ts'
+import { flowFault, levelsOf } from 'dmq-wire/rest/flow-limits'
 import {
   familyAfter,
   type IfFailed,

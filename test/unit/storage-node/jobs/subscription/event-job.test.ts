@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { STATUS_LIMITS } from '../../../../../src/shared/protocol/rest/status-limits.ts'
+import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { jobOf, selectionOf } from '../../../../../src/storage-node/jobs/subscription/event-job.ts'
 import type { DecodedValue } from '../../../../../src/storage-node/jobs/subscription/topics.ts'
 

@@ -1,7 +1,7 @@
 // What can be done to jobs in each state, and by whom.
 
-import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
-import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import type { FoundJob } from 'dmq-wire/rest/one-job-schemas'
 
 export type Action = {
   readonly verb: string

@@ -1,15 +1,11 @@
 // Counts and changes all jobs that match, through as many requests as that takes.
 
-import type { ChangedJobs, ChangeJobsBody } from '../../../../../shared/protocol/rest/bulk-schemas.ts'
-import {
-  type Change,
-  type ChangeSums,
-  changeAll,
-} from '../../../../../shared/protocol/rest/client/change-all.ts'
-import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
-import type { Phase } from '../../../../../shared/protocol/rest/job-phases.ts'
-import { PHASES_OF, STATE_FILTERS, type StateFilter } from '../../../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
+import type { ChangedJobs, ChangeJobsBody } from 'dmq-wire/rest/bulk-schemas'
+import { type Change, type ChangeSums, changeAll } from 'dmq-wire/rest/client/change-all'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import type { Phase } from 'dmq-wire/rest/job-phases'
+import { PHASES_OF, STATE_FILTERS, type StateFilter } from 'dmq-wire/rest/job-phases'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../../api/client.ts'
 import { count, some } from '../../../text/numbers.ts'

@@ -1,5 +1,5 @@
-import { awaitFlow } from '../../../../../shared/protocol/rest/client/await-flow.ts'
-import type { Pending } from '../../../../../shared/protocol/rest/pending-schemas.ts'
+import { awaitFlow } from 'dmq-wire/rest/client/await-flow'
+import type { Pending } from 'dmq-wire/rest/pending-schemas'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../../api/client.ts'
 

@@ -1,13 +1,9 @@
+import { commandLine } from 'dmq-wire/base/command-line'
+import { printable } from 'dmq-wire/base/printable'
+import { type ChangeSums, flowSentences, unreadSentence } from 'dmq-wire/rest/client/change-all'
+import type { QueueView } from 'dmq-wire/rest/queue-view-schemas'
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { commandLine } from '../../../../../shared/base/command-line.ts'
-import { printable } from '../../../../../shared/base/printable.ts'
-import {
-  type ChangeSums,
-  flowSentences,
-  unreadSentence,
-} from '../../../../../shared/protocol/rest/client/change-all.ts'
-import type { QueueView } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { Facts, Problem, sentence } from '../../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../../parts/dialog.tsx'
 import { some } from '../../../text/numbers.ts'

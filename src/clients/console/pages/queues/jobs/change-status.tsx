@@ -1,11 +1,11 @@
 // What only a job with a status allows: other data, and another run after its success.
 
+import { isJson } from 'dmq-wire/base/json-text'
+import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { indented } from '../../../../../shared/base/indented-json.ts'
-import { isJson } from '../../../../../shared/base/json-text.ts'
-import { RequestFailed } from '../../../../../shared/protocol/rest/client/request-failed.ts'
-import type { Change } from '../../../../../shared/protocol/rest/job-change-schemas.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
 import { write } from '../../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../../parts/dialog.tsx'

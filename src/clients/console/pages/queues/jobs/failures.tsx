@@ -1,6 +1,6 @@
+import { printable, printableLines } from 'dmq-wire/base/printable'
+import type { FoundJob } from 'dmq-wire/rest/one-job-schemas'
 import type { VNode } from 'preact'
-import { printable, printableLines } from '../../../../../shared/base/printable.ts'
-import type { FoundJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { Time } from '../../../parts/basics.tsx'
 
 /** A stack is stored in part, and may end within a long reason. */

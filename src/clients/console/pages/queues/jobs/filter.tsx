@@ -1,14 +1,8 @@
+import { printable } from 'dmq-wire/base/printable'
+import { PHASES, PHASES_OF, type Phase, STATE_FILTERS, type StateFilter } from 'dmq-wire/rest/job-phases'
+import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
+import type { PhaseCounts } from 'dmq-wire/rest/queue-view-schemas'
 import type { VNode } from 'preact'
-import { printable } from '../../../../../shared/base/printable.ts'
-import {
-  PHASES,
-  PHASES_OF,
-  type Phase,
-  STATE_FILTERS,
-  type StateFilter,
-} from '../../../../../shared/protocol/rest/job-phases.ts'
-import type { DeadFilter } from '../../../../../shared/protocol/rest/letter-schemas.ts'
-import type { PhaseCounts } from '../../../../../shared/protocol/rest/queue-view-schemas.ts'
 import { go, hrefWith, useQuery } from '../../../state/route.ts'
 import { isGiven } from '../../../text/given.ts'
 import { count } from '../../../text/numbers.ts'

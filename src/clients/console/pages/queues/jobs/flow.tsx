@@ -1,12 +1,12 @@
 // The tree of a job that has children.
 
+import { printable } from 'dmq-wire/base/printable'
+import type { FlowJob } from 'dmq-wire/rest/flow-schemas'
+import { nameOfStatus } from 'dmq-wire/rest/found-job'
+import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import type { VNode } from 'preact'
-import { printable } from '../../../../../shared/base/printable.ts'
-import type { FlowJob } from '../../../../../shared/protocol/rest/flow-schemas.ts'
-import { nameOfStatus } from '../../../../../shared/protocol/rest/found-job.ts'
 import { withoutStack } from '../../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../../shared/protocol/rest/routes.ts'
-import type { JobStatus } from '../../../../../shared/protocol/rest/status-schemas.ts'
 import { flowLinesOf, flowStateText } from '../../../../../shared/protocol/rest/texts/flow-text.ts'
 import { ofGroup, queueRequest, write } from '../../../api/client.ts'
 import { type Read, useRead } from '../../../api/use-read.ts'

@@ -1,8 +1,8 @@
 // How a link, a request and a command name one job.
 
-import { commandLine } from '../../../../../shared/base/command-line.ts'
+import { commandLine } from 'dmq-wire/base/command-line'
+import type { FoundJob, WhichJob } from 'dmq-wire/rest/one-job-schemas'
 import { positionText } from '../../../../../shared/base/position-text.ts'
-import type { FoundJob, WhichJob } from '../../../../../shared/protocol/rest/one-job-schemas.ts'
 import { href, type Route } from '../../../state/route.ts'
 
 const POSITION = /^(\d{1,7}):(\d{1,15})$/
