@@ -6,6 +6,7 @@ import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
 import { BULLMQ_FOLDER, bundleBullMq, bundleQueue, QUEUE_FOLDERS } from './bundle-libraries.ts'
 import { billOfMaterials, bundledPackages, licencesOf } from './bundled-packages.ts'
 import { writeDeclarations } from './declarations.ts'
+import { wholeOpenApi } from './open-api.ts'
 import { run } from './run.ts'
 
 const root = join(import.meta.dirname, '..')
@@ -18,6 +19,7 @@ if (status !== 0) process.exit(status)
 const bundled = bundledPackages(await bundleProgram({ sourcemap: true }))
 writeFileSync(join(dist, 'THIRD-PARTY-LICENSES.txt'), licencesOf(bundled))
 writeFileSync(join(dist, 'bom.cdx.json'), `${JSON.stringify(billOfMaterials(bundled), null, 2)}\n`)
+writeFileSync(join(dist, 'openapi.json'), await wholeOpenApi())
 for (const name of ['dmq-queue', 'dmq-bullmq'])
   copyFileSync(join(root, 'LICENSE'), join(root, 'packages', name, 'LICENSE'))
 copyFileSync(join(root, 'docs/reference/dmq-queue.md'), join(root, 'packages/dmq-queue/REFERENCE.md'))

@@ -38,7 +38,7 @@ const npm = await started([process.env.npm_execpath!, ...start], /Things to try/
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
 const code = /```js(.*?)```/s.exec(readme)![1]!
 writeFileSync(join(folder, 'job.mjs'), code.replace(':9091', `:${metadata}`).replace(':19092', `:${kafka}`))
-const sample = await started([join(folder, 'job.mjs')], /sent a receipt to ada@example.com/)
+const sample = await started([join(folder, 'job.mjs')], /o-1 has its invoice over 30/)
 sample.child.kill()
 await sample.output
 

@@ -1,5 +1,6 @@
 // Follows the README as its reader does: `npm start` in a fresh clone, and then each block as it stands, at other ports.
 
+import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,7 +9,7 @@ import { freePortsInRow } from '../test/harness/ports.ts'
 import { until } from '../test/harness/until.ts'
 
 /** What each sample prints, in the order of the page. */
-const PRINTS = [/sent a receipt to ada@example.com/, /the result is 42/]
+const PRINTS = [/o-1 has its invoice over 30/, /the result is 42/]
 
 export async function tryReadme(clone: string): Promise<void> {
   const [metadata, , , storage, , , kafka] = (await freePortsInRow(9)).map(String)
@@ -24,10 +25,8 @@ export async function tryReadme(clone: string): Promise<void> {
   await using samples = new AsyncDisposableStack()
   for (const [, language, block] of [...page.matchAll(/```(\w+)\n(.*?)```/gs)].slice(1)) {
     if (language === 'sh') {
-      await until('the commands show the dead job and its event', async () => {
-        const { stdout } = await promisify(execFile)('bash', ['-ec', block!], { cwd: clone, env })
-        return /no address[\s\S]*\{"sum":30\}/.test(stdout)
-      })
+      const { stdout } = await promisify(execFile)('bash', ['-ec', block!], { cwd: clone, env })
+      assert.match(stdout, /\{"invoice":"invoice over 30","approval":"sales"\}/)
       continue
     }
     writeFileSync(join(clone, 'sample.mjs'), block!)

@@ -1,10 +1,12 @@
 import type { Part, RouteReference } from '../../src/shared/protocol/rest/texts/route-reference.ts'
-import { bySubject, INTERNAL } from '../../src/shared/protocol/rest/texts/route-subjects.ts'
+import { bySubject } from '../../src/shared/protocol/rest/texts/route-subjects.ts'
 import { code, linkTo, page, table, text } from './markdown.ts'
 import { routeReferences } from './route-references.ts'
 
-const INTRODUCTION = `Metadata nodes serve the paths under \`/api/v1/metadata\` and \`/api/v1/raft\`, and storage nodes (brokers) those under
-\`/api/v1/storage\`. Each node describes its own routes at \`/docs\`, and as OpenAPI at \`/openapi.json\`.
+const SHOWN = ['Queues and jobs', 'Delayed, unique and repeating jobs', 'Records']
+
+const INTRODUCTION = `This page has the routes for jobs and records. All routes are in \`dist/openapi.json\` of the package, and each node describes its own
+at \`/docs\` and \`/openapi.json\`. Metadata nodes serve the paths under \`/api/v1/metadata\`, and storage nodes (brokers) those under \`/api/v1/storage\`.
 
 Bodies are JSON, unless a route names another media type. A response with a status of 4xx or 5xx is
 \`{"error": {"code", "message", "details"?}}\`, with one of [the error codes](errors.md). In the name of a field, \`[]\` stands for each item
@@ -16,26 +18,16 @@ const REPEATED_MAX = 3
 type Printed = Map<string, string>
 
 export function restPage(): string {
-  const subjects = bySubject(routeReferences())
+  const subjects = bySubject(routeReferences().filter(({ subject }) => SHOWN.includes(subject)))
   const printed: Printed = new Map()
   return page('REST API', 'the routes and their schemas', [
     INTRODUCTION,
     subjects.map(([subject]) => `- ${linkTo(subject)}`).join('\n'),
     ...subjects.flatMap(([subject, routes]) => [
       `## ${subject}`,
-      ...(subject === INTERNAL ? internalBlocks(routes) : subjectBlocks(routes, printed)),
+      ...subjectBlocks(routes, printed),
     ]),
   ])
-}
-
-function internalBlocks(routes: readonly RouteReference[]): string[] {
-  return [
-    "Nodes call these routes on each other. Applications do not need them. A node's `/docs` has their fields.",
-    table(
-      ['route', 'purpose'],
-      routes.map(route => [code(nameOf(route)), text(route.summary)]),
-    ),
-  ]
 }
 
 function subjectBlocks(routes: readonly RouteReference[], printed: Printed): string[] {

@@ -1,3 +1,4 @@
+import { wholeOpenApi } from '../../scripts/open-api.ts'
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -73,6 +74,12 @@ test('routes: each has a subject', () => {
     without.map(({ method, path }) => `${method} ${path}: add it to route-subjects.ts`),
     [],
   )
+})
+
+test('routes: the OpenAPI file of the package has each of them', async () => {
+  const { paths } = JSON.parse(`${await wholeOpenApi()}`)
+  const missing = routeReferences().filter(({ method, path }) => !paths[path.replaceAll(/:(\w+)/g, '{$1}')]?.[method.toLowerCase()])
+  assert.deepEqual(missing, [])
 })
 
 test('routes: every field for jobs, records and topics has a description', () => {

@@ -23,9 +23,11 @@ export class OpenApi {
 
   /** Documents every route that the server gets from now on. */
   watch(app: FastifyInstance): void {
-    app.addHook('onRoute', route => {
-      if (route.method !== 'HEAD') this.#routes.push(route)
-    })
+    app.addHook('onRoute', route => this.add(route))
+  }
+
+  add(route: RouteOptions): void {
+    if (route.method !== 'HEAD') this.#routes.push(route)
   }
 
   documents(): Promise<Documents> {
