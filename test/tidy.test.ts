@@ -11,12 +11,12 @@ const WIRE = 'packages/dmq-wire/src/'
 
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
 
-/** By room, as `storage-node/broker`: the rooms of its own group that it may import. ARCHITECTURE.md has a table for each group. */
+/** By module, as `storage-node/broker`: the modules of its own group that it may import. ARCHITECTURE.md has a table for each group. */
 const MAY_IMPORT = new Map<string, readonly string[]>()
-/** Rooms of pure values: no clock, no randomness, nothing asynchronous, no modules of Node. */
+/** Modules of pure values: no clock, no randomness, nothing asynchronous, no modules of Node. */
 const PURE: string[] = []
 const GROUPS = ['shared', 'metadata-node', 'storage-node', 'clients']
-/** A room that has rooms of its own. */
+/** A module that has modules of its own. */
 const JOBS = 'storage-node/jobs'
 const OF_ALL_JOBS = ['../broker', '../delivery', '../attempts']
 for (const group of [...GROUPS, JOBS]) {
@@ -35,27 +35,27 @@ for (const group of [...GROUPS, JOBS]) {
   }
 }
 
-function mayImport(room: string, other: string): boolean {
-  if (other === room) return true
-  if (!GROUPS.includes(room.split('/')[0]!)) return room !== 'server' || other !== 'testing'
-  if (other.startsWith('shared/') && !room.startsWith('shared/'))
-    return !PURE.includes(room) || /\/(base|metadata)$/.test(other)
-  return MAY_IMPORT.get(room)?.includes(other) === true
+function mayImport(module: string, other: string): boolean {
+  if (other === module) return true
+  if (!GROUPS.includes(module.split('/')[0]!)) return module !== 'server' || other !== 'testing'
+  if (other.startsWith('shared/') && !module.startsWith('shared/'))
+    return !PURE.includes(module) || /\/(base|metadata)$/.test(other)
+  return MAY_IMPORT.get(module)?.includes(other) === true
 }
 
 /** Harmless modules: checksums, encodings and path names do no input or output. */
 const NODE_EVERYWHERE = ['node:zlib', 'node:path', 'node:util', 'node:buffer']
 
-/** The longest first, since a room may lie within another. */
-const ROOMS = [...MAY_IMPORT.keys()].sort((a, b) => b.length - a.length)
+/** The longest first, since a module may lie within another. */
+const MODULES = [...MAY_IMPORT.keys()].sort((a, b) => b.length - a.length)
 
-function roomOf(file: string): string {
+function moduleOf(file: string): string {
   const [top, first, second, third] = file.split('/')
-  // Each folder of the wire is the libraries' part of a room of `shared/`.
+  // Each folder of the wire is the libraries' part of a module of `shared/`.
   if (file.startsWith(WIRE)) return `shared/${/^(rest|kafka)$/.test(third!) ? 'protocol' : third}`
   if (top === 'packages') return first!
   if (!GROUPS.includes(first!)) return first!
-  return ROOMS.find(room => file.startsWith(`src/${room}/`)) ?? `${first}/${second}`
+  return MODULES.find(module => file.startsWith(`src/${module}/`)) ?? `${first}/${second}`
 }
 
 /** Returns the imports of a file. `valuesOnly` leaves out types, which do not exist at run time. */
@@ -82,7 +82,7 @@ test('a package imports nothing of the server, and the wire has only what a libr
     for (const imported of filesImportedBy(file)) {
       const isOwn = imported.split('/')[1] === file.split('/')[1] || imported.startsWith(WIRE)
       const isOfQueue =
-        roomOf(file) === 'dmq-bullmq' && /dmq-queue\/src\/(index|internal)\.ts$/.test(imported)
+        moduleOf(file) === 'dmq-bullmq' && /dmq-queue\/src\/(index|internal)\.ts$/.test(imported)
       assert.ok(isOwn || isOfQueue, `${file} may not import ${imported}`)
       reached.add(imported)
     }
@@ -92,25 +92,25 @@ test('a package imports nothing of the server, and the wire has only what a libr
   )
 })
 
-test('every room imports only the rooms below it', () => {
-  const rooms = new Set(files.map(roomOf).filter(room => room.includes('/')))
-  assert.deepEqual([...rooms].sort(), [...MAY_IMPORT.keys()].sort())
+test('every module imports only the modules below it', () => {
+  const modules = new Set(files.map(moduleOf).filter(module => module.includes('/')))
+  assert.deepEqual([...modules].sort(), [...MAY_IMPORT.keys()].sort())
   assert.equal(PURE.length, 8)
   for (const file of files)
     for (const imported of filesImportedBy(file))
-      assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
+      assert.ok(mayImport(moduleOf(file), moduleOf(imported)), `${file} may not import ${imported}`)
 })
 
-test('no room may import itself by way of others', () => {
-  const visit = (room: string, path: readonly string[]): void => {
-    assert.ok(!path.includes(room), `ARCHITECTURE.md has a cycle: ${[...path, room].join(' > ')}`)
-    if (done.has(room)) return
-    for (const other of MAY_IMPORT.get(room) ?? assert.fail(`ARCHITECTURE.md has no row for ${room}`))
-      visit(other, [...path, room])
-    done.add(room)
+test('no module may import itself by way of others', () => {
+  const visit = (module: string, path: readonly string[]): void => {
+    assert.ok(!path.includes(module), `ARCHITECTURE.md has a cycle: ${[...path, module].join(' > ')}`)
+    if (done.has(module)) return
+    for (const other of MAY_IMPORT.get(module) ?? assert.fail(`ARCHITECTURE.md has no row for ${module}`))
+      visit(other, [...path, module])
+    done.add(module)
   }
   const done = new Set<string>()
-  for (const room of ROOMS) visit(room, [])
+  for (const module of MODULES) visit(module, [])
 })
 
 /** The tools in `test/`, each with the other tools that may import it. */
@@ -147,7 +147,7 @@ test('tests, benchmarks, soak, referee and simulator import the harness and not 
 test('the value machines are pure', () => {
   const forbidden =
     /\b(Date\.now|new Date|Math\.random|setTimeout|setImmediate|setInterval|Promise|async |await |console\.|process\.|Buffer\b)/
-  for (const file of files.filter(name => PURE.includes(roomOf(name)))) {
+  for (const file of files.filter(name => PURE.includes(moduleOf(name)))) {
     const foreign = importsOf(file).filter(name => !/^(\.|dmq-wire\/)/.test(name))
     assert.deepEqual(foreign, [], `${file} imports ${foreign}`)
     const code = readFileSync(join(root, file), 'utf8').replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*/g, '')
@@ -162,7 +162,7 @@ test('files, sockets and clocks are reached through io alone', () => {
     /^(src\/(shared\/io|server|testing|clients\/(cli|console)|metadata-node\/raft-log\/sql)|packages\/dmq-(queue|bullmq|wire\/src\/io))\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
-      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'shared/security')
+      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && moduleOf(file) === 'shared/security')
     const touched = importsOf(file, true).filter(name => world.test(name) && !isAllowed(name))
     assert.deepEqual(touched, [], `${file} imports ${touched}`)
     const code = readFileSync(join(root, file), 'utf8')
@@ -225,13 +225,13 @@ test('every property test has a seed', () => {
 })
 
 test('only broker/ reaches past the face of a partition into its replica, its log and its producers', () => {
-  for (const file of files.filter(name => roomOf(name) !== 'storage-node/broker'))
-    assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
+  for (const file of files.filter(name => moduleOf(name) !== 'storage-node/broker'))
+    assert.doesNotMatch(importsOf(file).join(' '), /\/hosted-partition\.ts/, file)
 })
 
 test('of the jobs, only their migration knows share groups', () => {
-  const knowing = ROOMS.filter(
-    room => room.startsWith(JOBS) && MAY_IMPORT.get(room)!.some(other => /\/share/.test(other)),
+  const knowing = MODULES.filter(
+    module => module.startsWith(JOBS) && MAY_IMPORT.get(module)!.some(other => /\/share/.test(other)),
   )
   assert.deepEqual(knowing, [`${JOBS}/migration`])
 })

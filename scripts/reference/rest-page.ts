@@ -23,10 +23,7 @@ export function restPage(): string {
   return page('REST API', 'the routes and their schemas', [
     INTRODUCTION,
     subjects.map(([subject]) => `- ${linkTo(subject)}`).join('\n'),
-    ...subjects.flatMap(([subject, routes]) => [
-      `## ${subject}`,
-      ...subjectBlocks(routes, printed),
-    ]),
+    ...subjects.flatMap(([subject, routes]) => [`## ${subject}`, ...subjectBlocks(routes, printed)]),
   ])
 }
 

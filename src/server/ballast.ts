@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { Disk } from '../shared/io/disk.ts'
 
 const BYTES = 4 * 1024 * 1024
-/** It is made only where it takes no room that matters. */
+/** It is made only where it takes no space that matters. */
 const FREE_BYTES_MIN = 16 * BYTES
 
 const pathIn = (folder: string): string => join(folder, 'ballast')

@@ -1,5 +1,5 @@
 import { roleWarnings } from '../shared/security/acl-principals.ts'
-import { groupRolesIn } from '../shared/security/group-roles.ts'
+import { parseGroupRoles } from '../shared/security/group-roles.ts'
 import type { SecurityTable } from '../shared/security/security-table.ts'
 
 /** How long a metadata node waits for the newest metadata before the check. */
@@ -13,7 +13,7 @@ export function groupRoleWatch(
   option: string | null,
   log: (level: 'warn', event: 'security.role', text: string) => void,
 ): (table: SecurityTable) => void {
-  const roles = [...groupRolesIn(option ?? '').values()].flat()
+  const roles = [...parseGroupRoles(option ?? '').values()].flat()
   let told: readonly string[] = []
   return table => {
     const warnings = roleWarnings(table, roles)

@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 const MIB = 1024 * 1024
 
 /**
- * Flags that keep the heap of nodes and of `dmq copy` small. They are read when Node starts, so the starter of a node must pass them: `bin/dmq.mjs` begins anew with
+ * Flags that keep the heap of nodes and of `dmq copy` small. They are read when Node starts, so the starter of a node must pass them: `bin/dmq.mjs` begins again with
  * them, and `dmq up` has them from the start.
  *
  * | flag | why |

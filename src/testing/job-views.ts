@@ -11,7 +11,7 @@ import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { Content } from 'dmq-wire/rest/record-schemas'
 import { RUN_HEADER } from 'dmq-wire/rest/status-limits'
 import type { JobStatus } from 'dmq-wire/rest/status-schemas'
-import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
+import { DEAD_LETTER_HEADERS, isDeadLetterHeader } from '../shared/protocol/kafka/dead-letter.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10
@@ -53,11 +53,14 @@ export function unfinishedJobOf(status: JobStatus): UnfinishedJob {
 }
 
 export function deadLetterOf({ key, value, headers: all }: StoredRecord): DeadLetter {
-  const headers = Object.fromEntries(Object.entries(all).filter(([name]) => !isLetterHeader({ name })))
+  const headers = Object.fromEntries(Object.entries(all).filter(([name]) => !isDeadLetterHeader({ name })))
   return {
-    ...contentOf({ key, value, headers }, `${all[LETTER_HEADERS.partition]}-${all[LETTER_HEADERS.offset]}`),
-    attempts: Number(all[LETTER_HEADERS.deliveryCount]),
-    reason: all[LETTER_HEADERS.message] ?? '',
+    ...contentOf(
+      { key, value, headers },
+      `${all[DEAD_LETTER_HEADERS.partition]}-${all[DEAD_LETTER_HEADERS.offset]}`,
+    ),
+    attempts: Number(all[DEAD_LETTER_HEADERS.deliveryCount]),
+    reason: all[DEAD_LETTER_HEADERS.message] ?? '',
   }
 }
 

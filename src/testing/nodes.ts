@@ -285,7 +285,7 @@ export class Nodes {
       // A former leader may not have heard of its successor yet.
       if (newest !== null && newest !== broker.clusterView.brokerId) continue
       const led = broker.led(broker.clusterView.image.topic(topic), partition)
-      if (!('refused' in led) && led.held.knowsCommitted) return led.held
+      if (!('refused' in led) && led.hosted.knowsCommitted) return led.hosted
     }
     return null
   }

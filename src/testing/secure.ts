@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Acl, Operation, ResourceType } from 'dmq-wire/security/acl'
 import { CLUSTER_NAME, OPERATIONS } from 'dmq-wire/security/acl'
 import { USER } from 'dmq-wire/security/caller'
@@ -34,7 +34,7 @@ export async function secure(
   queues: ClusterOptions['queues'] = {},
 ): Promise<number> {
   const topicsOfQueues = new Map(
-    Object.entries(queues).map(([name, { topic = name }]) => [name, topic || scheduleNameOf(name)]),
+    Object.entries(queues).map(([name, { topic = name }]) => [name, topic || queueLogNameOf(name)]),
   )
   const http = new HttpClient({ identify: claimsFor(key) })
   const client = clusterClient(urls, PATIENCE_MS, http)

@@ -19,16 +19,16 @@ const COMMITTING_MS = 1_000
  * Returns all that consumers see of a partition from an offset on, read at its leader: committed records, but none of a transaction that was
  * aborted or is open. Records that producers have been told of count, with `acks=1` as well: it waits until they are committed.
  */
-export async function storedRecords(held: LocalPartition, from = held.start): Promise<StoredRecord[]> {
-  const { id, end } = held
-  const committed = new Promise<boolean>(resolve => held.whenCommitted(end, resolve))
+export async function storedRecords(hosted: LocalPartition, from = hosted.start): Promise<StoredRecord[]> {
+  const { id, end } = hosted
+  const committed = new Promise<boolean>(resolve => hosted.whenCommitted(end, resolve))
   await within(committed, COMMITTING_MS, nodeClock, false)
 
-  const { lastStableOffset } = held
-  const start = Math.max(from, held.start)
+  const { lastStableOffset } = hosted
+  const start = Math.max(from, hosted.start)
   const found: StoredRecord[] = []
   for (let offset = start; offset < lastStableOffset;) {
-    const read = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'lastStableOffset' })
+    const read = await hosted.read({ offset, bytesMax: READ_BYTES, upTo: 'lastStableOffset' })
     if (isUnreadable(read)) throw read.error
     if (read.kind === 'outOfRange' || read.batches.length === 0) break
     const { batches, aborted } = read

@@ -2,7 +2,7 @@ import type { TopicPartition } from '../shared/base/topic-partition.ts'
 import { GROUPS_TOPIC } from '../shared/metadata/internal-topics.ts'
 import { membersOf } from '../shared/metadata/replication.ts'
 import type { GroupCoordinator } from '../storage-node/coordinators/groups/group-coordinator.ts'
-import type { KeptGroup } from '../storage-node/coordinators/groups/kept-group.ts'
+import type { GroupAndOffsets } from '../storage-node/coordinators/groups/loaded-group.ts'
 import type { Fetches } from './fetches.ts'
 import type { Nodes } from './nodes.ts'
 import type { Observer, SeenGroup } from './observer.ts'
@@ -80,7 +80,7 @@ export class ThreadObserver implements Observer {
 
 export async function loadedGroups(
   nodes: Nodes,
-): Promise<{ coordinator: GroupCoordinator; kept: KeptGroup }[]> {
+): Promise<{ coordinator: GroupCoordinator; kept: GroupAndOffsets }[]> {
   const all = nodes.running.map(async ({ coordinators: { groups: coordinator } }) => {
     const shards = (await coordinator.shards()) ?? []
     return shards.flatMap(shard => Array.from(shard.groups, kept => ({ coordinator, kept })))
@@ -88,7 +88,7 @@ export async function loadedGroups(
   return (await Promise.all(all)).flat()
 }
 
-function seenGroup(coordinator: GroupCoordinator, kept: KeptGroup): SeenGroup {
+function seenGroup(coordinator: GroupCoordinator, kept: GroupAndOffsets): SeenGroup {
   const { state, members } = coordinator.view(kept)
   return { id: kept.id, state, members, offsets: coordinator.offsetsOf(kept) }
 }

@@ -111,8 +111,8 @@ export class Topics {
         const partitions = this.#nodes.image.topic(topic)?.rows.length ?? partition + 1
         if (partition >= partitions)
           throw new Error(`topic ${topic} has no partition ${partition}: it has ${partitions}, from 0 on`)
-        const held = this.#nodes.leaderOf(topic, partition)
-        return held === null || (isToWrite && !held.isCommitting) ? null : held
+        const hosted = this.#nodes.leaderOf(topic, partition)
+        return hosted === null || (isToWrite && !hosted.isCommitting) ? null : hosted
       },
       withinMs,
       () => this.#whyNot(topic, partition),
@@ -150,22 +150,22 @@ export class Topics {
 
   /** Resolves with the offset of the batch when it is committed. On a starved machine a leader may be fenced meanwhile. */
   async #append(topic: string, partition: number, batch: Buffer): Promise<number> {
-    for (let held = await this.#led(topic, partition, true); ;) {
-      const { leaderEpoch } = held
-      const appended = held.appendAsLeader(Buffer.from(batch), { needsMinIsr: false })
+    for (let hosted = await this.#led(topic, partition, true); ;) {
+      const { leaderEpoch } = hosted
+      const appended = hosted.appendAsLeader(Buffer.from(batch), { needsMinIsr: false })
       assert(appended.kind === 'appended', 'a batch without a producer is always taken')
       const offset = appended.baseOffset
       do {
-        const committing = new Promise<boolean>(resolve => held.whenCommitted(offset + 1, resolve))
+        const committing = new Promise<boolean>(resolve => hosted.whenCommitted(offset + 1, resolve))
         const isCommitted = await within<boolean | null>(committing, WITHIN_MS, nodeClock, null)
         if (isCommitted) return offset
         if (isCommitted === null)
           throw new Error(
             `too few replicas of ${topic}-${partition} are in sync: the record may be committed later, or never`,
           )
-        held = await this.#led(topic, partition, true)
+        hosted = await this.#led(topic, partition, true)
         // Only one leader writes in an epoch, so this tells whether the next one has the record.
-      } while (offset < held.end && held.epochAt(offset) === leaderEpoch)
+      } while (offset < hosted.end && hosted.epochAt(offset) === leaderEpoch)
     }
   }
 
@@ -209,7 +209,7 @@ export class Topics {
   ): Promise<StoredRecord[]> {
     let leaders: LocalPartition[] = []
     const read = async (): Promise<StoredRecord[]> =>
-      (await Promise.all(leaders.map(held => storedRecords(held)))).flat()
+      (await Promise.all(leaders.map(hosted => storedRecords(hosted)))).flat()
     return until(
       async () => {
         leaders = await this.#leaders(topic, withinMs)

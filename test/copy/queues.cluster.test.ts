@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { JobPage } from 'dmq-wire/rest/one-job-schemas'
 import { nodeClock } from '../../src/shared/io/node-clock.ts'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { copy, refusedCopy, targetAt } from '../harness/copying.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
@@ -183,13 +183,13 @@ describe('dmq copy of a queue', () => {
     const to = targetAt(target.url)
     t.after(() => to.close())
     const timestamp = Date.now()
-    const schedule = Object.assign(new OneTopic(), { config: scheduleTopicConfig('elsewhere') })
+    const schedule = Object.assign(new OneTopic(), { config: queueLogConfig('elsewhere') })
     const faultsAfter = async (hours: number) => {
       const clock = { ...nodeClock, epoch: () => timestamp + hours * HOUR_MS }
       const options = { groups: null, renamed: new Map([['t', 'late']]), timeoutMs: 120_000, clock }
       return (await copied(schedule, to, options)).faults.join()
     }
-    const copyAnew = async () => {
+    const copyAgain = async () => {
       await there!.write('DELETE', '/topics/late')
       await target.caughtUp()
       assert.equal(await faultsAfter(25), '')
@@ -206,11 +206,11 @@ describe('dmq copy of a queue', () => {
     schedule.add(['new'], { timestamp: timestamp + 25 * HOUR_MS })
     for (const _ of ['once', 'again'])
       assert.match(await faultsAfter(25), /would come back.*: dmq topic delete late --yes\./)
-    assert.deepEqual(await copyAnew(), ['waits', 'new'])
+    assert.deepEqual(await copyAgain(), ['waits', 'new'])
 
     schedule.start = schedule.end
     assert.match(await faultsAfter(25), /has purged jobs.*: dmq topic delete late --yes\./)
-    assert.deepEqual(await copyAnew(), [])
+    assert.deepEqual(await copyAgain(), [])
   })
 
   test('the gaps that transactions leave in a copy are no deleted jobs', async t => {

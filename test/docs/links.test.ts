@@ -87,9 +87,7 @@ test('every page that the last release names still exists', () => {
 })
 
 test('every source file that a page names exists', () => {
-  const files = projectFiles('{src,packages/*/src,test,bench,scripts}/**/*.ts').map(
-    file => `/${file}`,
-  )
+  const files = projectFiles('{src,packages/*/src,test,bench,scripts}/**/*.ts').map(file => `/${file}`)
   const missing = pages.flatMap(page =>
     (withoutCode(page).match(/(?<=`)[\w./-]+\w\.ts(?=`)/g) ?? [])
       .filter(name => !files.some(file => file.endsWith(`/${name}`)))
@@ -99,10 +97,7 @@ test('every source file that a page names exists', () => {
 })
 
 test('every page that a message or a comment names exists, with the heading', () => {
-  const files = projectFiles([
-    '{src,packages/*/src,test,bench,scripts}/**/*.ts',
-    'docs/*.yml',
-  ])
+  const files = projectFiles(['{src,packages/*/src,test,bench,scripts}/**/*.ts', 'docs/*.yml'])
   for (const file of files)
     for (const [, before, page, after] of read(file).matchAll(
       /(?:"([^"]+)" in )?(docs\/[\w/-]+\.md)(?:, "([^"]+)")?/g,

@@ -1,8 +1,8 @@
-import { wholeOpenApi } from '../../scripts/open-api.ts'
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { wholeOpenApi } from '../../scripts/open-api.ts'
 import { commandsPage } from '../../scripts/reference/commands-page.ts'
 import { withConfigTables } from '../../scripts/reference/configs-page.ts'
 import { type Declaration, membersOf } from '../../scripts/reference/declarations.ts'
@@ -78,7 +78,9 @@ test('routes: each has a subject', () => {
 
 test('routes: the OpenAPI file of the package has each of them', async () => {
   const { paths } = JSON.parse(`${await wholeOpenApi()}`)
-  const missing = routeReferences().filter(({ method, path }) => !paths[path.replaceAll(/:(\w+)/g, '{$1}')]?.[method.toLowerCase()])
+  const missing = routeReferences().filter(
+    ({ method, path }) => !paths[path.replaceAll(/:(\w+)/g, '{$1}')]?.[method.toLowerCase()],
+  )
   assert.deepEqual(missing, [])
 })
 

@@ -19,7 +19,7 @@ test('a group that commits and then deletes its records, while it is described, 
   // The survey keeps its count, so the next read is that of the description.
   await until('it is counted', async () => (await cluster.read('/figures/groups')).body.groups[0].lag === 10)
 
-  const held = cluster.nodes.running[0]!.broker.held(topicId, 0)!
+  const held = cluster.nodes.running[0]!.broker.hosted(topicId, 0)!
   const { readLocal } = held
   const reads = t.mock.method(held, 'readLocal')
   reads.mock.mockImplementationOnce(async request => {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Queue, Reject } from '../../packages/dmq-queue/src/index.ts'
 import { WaitFor } from '../../packages/dmq-queue/src/verdicts.ts'
-import { isLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
+import { isDeadLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
 import { until } from '../harness/until.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'
 import { QUIETLY } from './scene.ts'
@@ -98,7 +98,7 @@ async function writeBack({ name }: Queue<any>, isKept = (_header: string) => tru
 
 for (const [what, isKept] of [
   ['all its headers', undefined],
-  ['the headers of its job', (name: string) => !isLetterHeader({ name })],
+  ['the headers of its job', (name: string) => !isDeadLetterHeader({ name })],
 ] as const)
   test(`a dead letter that is written back with ${what} is a new event, and its job stays dead`, async () => {
     const [queue] = await newQueues()

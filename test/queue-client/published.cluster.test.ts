@@ -148,7 +148,7 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   const queue = await dmq.createQueue('source')
   for (const topic of ['away', 'here']) await cluster.dmq('topic', 'create', topic)
   const { broker } = cluster.nodes.running[0]!
-  const held = broker.held(broker.clusterView.image.topic('away')!.id, 0)!
+  const held = broker.hosted(broker.clusterView.image.topic('away')!.id, 0)!
   t.mock.method(held, 'appendAsLeader', () => ({ kind: 'notLeader' }))
   queue.work(job => ['away', 'here'].forEach(topic => void job.publish(topic, { value: job.value })))
   for (const value of [1, 2]) await queue.result(await queue.send(value))
@@ -176,7 +176,8 @@ test('a batch is found in its topic although a deposed leader has fenced a later
   const { broker, coordinators } = cluster.nodes.running[0]!
   const target = broker.clusterView.image.topic('out')!
   const writer = new TargetWriter(broker, {
-    send: async (_topic, partition, batch) => broker.held(target.id, partition)!.appendAsLeader(batch) as any,
+    send: async (_topic, partition, batch) =>
+      broker.hosted(target.id, partition)!.appendAsLeader(batch) as any,
     newProducerId: () => coordinators.producerIds.next(),
   })
   async function named() {

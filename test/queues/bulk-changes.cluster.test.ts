@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { LetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
+import { DeadLetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
 import { Transaction } from '../../src/storage-node/jobs/store/transaction.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
@@ -147,10 +147,10 @@ describe('changes of many jobs', () => {
   test('a purge of the unfinished jobs lets a dead one get its dead letter', async t => {
     const { scene } = shared
     const queue = await newQueue()
-    const letters = LetterWriter.prototype
+    const letters = DeadLetterWriter.prototype
     const allowed = Promise.withResolvers<void>()
     const { send } = letters
-    t.mock.method(letters, 'send', function (this: LetterWriter, ...given: Parameters<typeof send>) {
+    t.mock.method(letters, 'send', function (this: DeadLetterWriter, ...given: Parameters<typeof send>) {
       return allowed.promise.then(() => send.apply(this, given))
     })
     await queue.send(['dead', 'dropped'])
@@ -208,14 +208,18 @@ describe('changes of many jobs', () => {
   test('jobs whose ids are taken while they wait for their dead letters get one each', async t => {
     const { scene } = shared
     const queue = await newQueue()
-    const letters = LetterWriter.prototype
+    const letters = DeadLetterWriter.prototype
     const [made, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const { send } = letters
-    t.mock.method(letters, 'send', async function (this: LetterWriter, ...given: Parameters<typeof send>) {
-      const fault = await send.apply(this, given)
-      made.resolve()
-      return allowed.promise.then(() => fault)
-    })
+    t.mock.method(
+      letters,
+      'send',
+      async function (this: DeadLetterWriter, ...given: Parameters<typeof send>) {
+        const fault = await send.apply(this, given)
+        made.resolve()
+        return allowed.promise.then(() => fault)
+      },
+    )
     for (const value of ['first', 'second', 'third']) {
       await queue.add(['same'], { value, replaces: ['failed'] })
       const [job] = await scene.take(queue.name, 1)

@@ -116,9 +116,9 @@ export class DeliveryScene extends QueueScene {
   leaveRoom(t: TestContext, name: string, ids: number): void {
     const { nodes } = this.cluster
     const { schedules } = nodes.running[0]!.jobs
-    const { schedule } = schedules.of(nodes.leaderOf(name, 0)!)!
+    const { queueLog } = schedules.of(nodes.leaderOf(name, 0)!)!
     const { jobsMax } = schedules
-    const shrunk = jobsMax - schedules.capacityOf(schedule) + ids
+    const shrunk = jobsMax - schedules.capacityOf(queueLog) + ids
     // A mock of a property would remember each of its reads.
     Object.assign(schedules, { jobsMax: shrunk })
     // A test may shrink it several times.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { batch, record } from '../harness/kafka/requests.ts'
 import { until } from '../harness/until.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -54,7 +54,7 @@ describe('queues while nodes fail', () => {
     const config = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' }
     await scene.known(scene.write('POST', '/topics', { topicName: 'lossy', assignments: [[2, 3]], config }))
     // The queue's own log outlives the two nodes of the topic.
-    const log = { topicName: 'lossy.scheduled', assignments: [[1]], config: scheduleTopicConfig('lossy') }
+    const log = { topicName: 'lossy.scheduled', assignments: [[1]], config: queueLogConfig('lossy') }
     await scene.known(scene.write('POST', '/topics', log))
     await scene.create({ name: 'lossy' })
     await scene.send('lossy', ['kept'])

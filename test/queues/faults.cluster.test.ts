@@ -17,11 +17,11 @@ describe('a queue on a full disk', () => {
     const queue = await queueWithLeaderIn(scene, 'full')
     for (const id of 'abc') await queue.change([{ add: { id, value: id.repeat(200_000) } }])
     const { broker } = scene.cluster.nodes.running[0]!
-    const { held } = queue.leader().store.schedule
+    const { hosted } = queue.leader().store.queueLog
     // Its segment is closed and compacted with the jobs in it.
     await scene.advance(2 * HOUR_MS)
     await broker.compactor.runDueWork()
-    assert.ok(held.bytes > 600_000)
+    assert.ok(hosted.bytes > 600_000)
 
     t.mock.getter(broker, 'writeFault', () => 'the disk is full')
     const ends = (await scene.take('full', 3)).map(({ status }) => ({
@@ -29,7 +29,7 @@ describe('a queue on a full disk', () => {
     }))
     await queue.change(ends)
     await broker.compactor.runDueWork()
-    assert.ok(held.bytes < 20_000, `the schedule has ${held.bytes} bytes`)
+    assert.ok(hosted.bytes < 20_000, `the schedule has ${hosted.bytes} bytes`)
   })
 })
 

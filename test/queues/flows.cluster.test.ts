@@ -393,7 +393,7 @@ describe('the messages of a flow', () => {
     })
     void flows.staging.with({ descendants, parent }, () => new Promise(() => stored.resolve()))
     await stored.promise
-    await upper.leader().store.schedule.committed()
+    await upper.leader().store.queueLog.committed()
     assert.ok(rowsOf(upper) > descendants.length)
     await bounce(above, below)
     await until('the leader is there', async () => upper.read({}).catch(() => null))

@@ -8,7 +8,7 @@ import type { Broker } from '../../src/storage-node/broker/broker.ts'
 import { NotLeaderOrNotReady } from '../../src/storage-node/jobs/log/not-ready.ts'
 import { isStillLeader } from '../../src/storage-node/jobs/store/leadership.ts'
 import type { Store } from '../../src/storage-node/jobs/store/store.ts'
-import { HeldLocks } from '../../src/storage-node/jobs/workers/held-locks.ts'
+import { ActiveLocks } from '../../src/storage-node/jobs/workers/active-locks.ts'
 import { ask } from '../harness/http.ts'
 import { receiptsOf, sharedScene } from './delivery-scene.ts'
 import { callAt } from './leader-calls.ts'
@@ -41,9 +41,9 @@ describe('the guards of a queue', () => {
   test('a routine of a deposed leader does no work', async t => {
     const { store } = (await newQueue('routine')).leader()
     const work = t.mock.fn(async () => {})
-    const routine = store.routine(store.broker.clock, work)
+    const routine = store.task(store.broker.clock, work)
     await routine.run()
-    t.mock.getter(store.schedule, 'isOurs', () => false)
+    t.mock.getter(store.queueLog, 'isOurs', () => false)
     await routine.run()
     assert.equal(work.mock.callCount(), 1)
   })
@@ -67,7 +67,7 @@ describe('the guards of a queue', () => {
     const queue = await newQueue('uncommitted')
     await queue.add('a')
     const { dispatch, store } = queue.leader()
-    t.mock.method(store.schedule, 'committed', async () => false)
+    t.mock.method(store.queueLog, 'committed', async () => false)
     await assert.rejects(dispatch.take(TAKING), NotLeaderOrNotReady)
   })
 
@@ -103,9 +103,9 @@ describe('the guards of a queue', () => {
     await shared.scene.take('inherited', 1)
     const { store } = queue.leader()
     const { table, rules } = store
-    const now = store.schedule.now + 2 * HOUR_MS
-    const later = { table, rules, statusAt: store.statusAt.bind(store), schedule: { now } }
-    const locks = new HeldLocks(later as Store)
+    const now = store.queueLog.now + 2 * HOUR_MS
+    const later = { table, rules, statusAt: store.statusAt.bind(store), queueLog: { now } }
+    const locks = new ActiveLocks(later as Store)
     await locks.load()
     assert.equal(locks.get('a')!.until, now + 5_000)
   })
@@ -123,8 +123,8 @@ describe('the guards of a queue', () => {
   test('a read needs no commit only if the other replicas know of no later leader', async () => {
     const queue = await newQueue('proved')
     await queue.read({})
-    const { schedule, broker } = queue.leader().store
-    const { leaderEpoch } = schedule.held
+    const { queueLog, broker } = queue.leader().store
+    const { leaderEpoch } = queueLog.hosted
     const image = {
       topicById: () => ({ rows: [0] }),
       partition: () => ({ replicas: [1, 2], isr: 3 }),
@@ -133,7 +133,7 @@ describe('the guards of a queue', () => {
     const withResponse = (response: object | null): Promise<boolean> => {
       const peerClient = { ask: async () => response }
       const own = { clusterView: { image, brokerId: 1 }, peerClient, timeouts: broker.timeouts }
-      return isStillLeader(own as unknown as Broker, schedule)
+      return isStillLeader(own as unknown as Broker, queueLog)
     }
     const responses = [{ leaderEpoch }, { leaderEpoch: leaderEpoch + 1 }, null]
     assert.deepEqual(await Promise.all(responses.map(withResponse)), [true, false, false])

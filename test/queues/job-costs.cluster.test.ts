@@ -43,21 +43,21 @@ describe('the cost of jobs', () => {
       await queue.change([{ end: { id: 'a', lock: lock!, outcome } }])
     }
     await queue.until({ a: 'completed' })
-    const { bytes } = queue.leader().store.schedule.held
+    const { bytes } = queue.leader().store.queueLog.hosted
     assert.ok(bytes > 200_000 && bytes < 215_000, `${bytes}`)
   })
 
   test('a job of 100 bytes among 64 writes at most 1,200 bytes of log, from its add to its removal', async () => {
     const queue = await queueWithLeaderIn(shared.scene, 'small')
     await queue.read({})
-    const { held } = queue.leader().store.schedule
+    const { hosted } = queue.leader().store.queueLog
     const counts: number[] = []
     for (let round = 0; round < 5; round++) {
-      const before = held.bytes
+      const before = hosted.bytes
       await queue.change(Array.from({ length: 64 }, () => ({ add: { value: 'x'.repeat(100), ...GONE } })))
       const [{ taken }] = await queue.change([takeOf(64, `${round}`)])
       await queue.change(endsOf(taken.jobs))
-      counts.push((held.bytes - before) / 64)
+      counts.push((hosted.bytes - before) / 64)
     }
     assert.ok(Math.min(...counts) <= 1_200, `${counts}`)
   })
@@ -116,7 +116,7 @@ describe('the cost of jobs', () => {
   test('a flow of ten in one queue, among six, takes at most 90 records', async () => {
     const queue = await queueWithLeaderIn(shared.scene, 'flows')
     await queue.read({})
-    const { held } = queue.leader().store.schedule
+    const { hosted } = queue.leader().store.queueLog
     const flowOf = (id: string) => {
       const descendants = Array.from({ length: 10 }, (_, i) => ({
         queue: 'flows',
@@ -128,7 +128,7 @@ describe('the cost of jobs', () => {
     }
     const counts: number[] = []
     for (let round = 0; round < 5; round++) {
-      const start = held.end
+      const start = hosted.end
       await queue.change([...'abcdef'].map(name => flowOf(`${name}${round}`)))
       const [{ taken: children }] = await queue.change([takeOf(60, `children ${round}`)])
       const { taken: parents } = (
@@ -140,7 +140,7 @@ describe('the cost of jobs', () => {
         'the parents are locked in the commit that ends their children',
       )
       await queue.change(endsOf(parents.jobs))
-      counts.push((held.end - start) / 6)
+      counts.push((hosted.end - start) / 6)
     }
     assert.ok(Math.min(...counts) <= 90, `${counts}`)
   })

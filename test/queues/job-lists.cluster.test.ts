@@ -8,7 +8,7 @@ import type { Change, ChangeOf } from 'dmq-wire/rest/job-change-schemas'
 import type { FoundJob, JobPage } from 'dmq-wire/rest/one-job-schemas'
 import { countAllReasons, redriveAll } from 'dmq-wire/rest/queue-counts'
 import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
-import { ScheduleLeader } from '../../src/storage-node/jobs/log/schedule-leader.ts'
+import { QueueLogLeader } from '../../src/storage-node/jobs/log/queue-log-leader.ts'
 import { sampleOf, scrape } from '../harness/exposition-format.ts'
 import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
@@ -282,10 +282,10 @@ describe('the list of all jobs', () => {
     await add({ id: 'a', delayMs: HOUR_MS }, { id: 'b', delayMs: HOUR_MS })
     await shared.scene.bounce(1, ['polled', 'polled.scheduled'])
     const first = await list({ state: 'scheduled' })
-    const reads = t.mock.method(ScheduleLeader.prototype, 'recordAt')
+    const reads = t.mock.method(QueueLogLeader.prototype, 'recordAt')
     assert.deepEqual([idsOf(first), await list({ state: 'scheduled' })], [['a', 'b'], first])
     assert.equal(
-      reads.mock.calls.filter(call => (call.this as ScheduleLeader).targetName === 'polled').length,
+      reads.mock.calls.filter(call => (call.this as QueueLogLeader).targetName === 'polled').length,
       0,
     )
   })

@@ -16,7 +16,7 @@ describe('the store of jobs', () => {
     await queue.add('a', 'b')
     const { store } = queue.leader()
     t.mock.method(store, 'recentAt', () => undefined)
-    t.mock.method(store.schedule, 'recordAtOnce', () => null)
+    t.mock.method(store.queueLog, 'recordAtOnce', () => null)
     const { lastTurn } = await store.counters()
     let runs = 0
     const ended = t.mock.fn()
@@ -41,7 +41,7 @@ describe('the store of jobs', () => {
   test('a request whose changes stand or fall together leaves nothing if its last one is refused', async () => {
     const queue = await queueWithLeaderIn(shared.scene, 'whole')
     await queue.add('first')
-    const { end } = queue.leader().store.schedule.held
+    const { end } = queue.leader().store.queueLog.hosted
     const changes = [
       { add: { id: 'a', value: 'a' } },
       { note: { name: 'n', value: 'v' } },
@@ -55,7 +55,7 @@ describe('the store of jobs', () => {
       results.map(({ error }: any) => error.code),
       Array(3).fill('UNKNOWN_JOB'),
     )
-    assert.equal(queue.leader().store.schedule.held.end, end)
+    assert.equal(queue.leader().store.queueLog.hosted.end, end)
   })
 
   test('the data of recent jobs keeps no memory that the rest of the node has used meanwhile', async () => {

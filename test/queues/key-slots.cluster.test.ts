@@ -73,8 +73,8 @@ describe('the slots of a queue', () => {
       const queue = await queueIn(scene, `${hold}-${fair}`, { fair })
       await queue.send(['a1', 'a2'], 'a')
       const [job] = await scene.take(queue.name, 1)
-      const { routine } = queue.leader().promotion
-      for (const name of ['run', 'runWithin'] as const) t.mock.method(routine, name, async () => {})
+      const { task } = queue.leader().promotion
+      for (const name of ['run', 'runWithin'] as const) t.mock.method(task, name, async () => {})
       await scene.acknowledge(queue.name, {
         release: [{ receipt: job!.receipt, delayMs: HOUR_MS, counts: false, [hold]: true }],
       })

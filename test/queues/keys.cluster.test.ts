@@ -264,8 +264,8 @@ describe('the keys of a queue', () => {
     assert.deepEqual(await shown(), [true, 'rate', 'hold'])
     // Nothing is written, so no row expires and no transaction wakes a key.
     t.mock.method(store, 'writeMany', () => Promise.reject(new NotLeaderOrNotReady()))
-    const later = store.schedule.now + 3 * HOUR_MS
-    t.mock.getter(store.schedule, 'now', () => later)
+    const later = store.queueLog.now + 3 * HOUR_MS
+    t.mock.getter(store.queueLog, 'now', () => later)
     assert.deepEqual(await shown(), [undefined, null, null])
   })
 
@@ -349,7 +349,7 @@ test('an import is read twice from its topic, however large its batches are and 
   await using dmq = connect({ urls: cluster.storage[0]!.url })
   const queue = await dmq.createQueue<number>('import', { fair: true })
   const { broker } = cluster.nodes.running[0]!
-  const held = broker.held(broker.clusterView.image.topic('import')!.id, 0)!
+  const held = broker.hosted(broker.clusterView.image.topic('import')!.id, 0)!
   const reads = t.mock.method(held, 'readNow')
   const scene = new QueueScene(cluster)
   for (let batch = 0; batch < 4; batch++) {

@@ -10,7 +10,7 @@ export function callAt<Name extends keyof typeof LEADER_CALLS>(
   request: LeaderRequest<Name>,
 ): ReturnType<(typeof LEADER_CALLS)[Name]['serve']> {
   return LEADER_CALLS[name].serve(leader, {
-    topicId: leader.store.schedule.held.topicId,
+    topicId: leader.store.queueLog.hosted.topicId,
     ...request,
   } as never) as never
 }

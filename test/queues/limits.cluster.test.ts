@@ -30,8 +30,8 @@ describe('schedules at their limits', () => {
       value: Buffer.from('v'),
       headers,
     }))
-    const { schedule } = nodes.running[0]!.jobs.schedules.of(nodes.leaderOf('flood.scheduled', 0)!)!
-    assert(schedule.jobs.size === 1_000_000 && schedule.jobs.bytes < 100 * 2 ** 20)
+    const { queueLog } = nodes.running[0]!.jobs.schedules.of(nodes.leaderOf('flood.scheduled', 0)!)!
+    assert(queueLog.jobs.size === 1_000_000 && queueLog.jobs.bytes < 100 * 2 ** 20)
 
     await scene.known(scene.write('DELETE', '/topics/flood'))
     await scene.advance(HOUR_MS + 60_000)
@@ -41,7 +41,7 @@ describe('schedules at their limits', () => {
     await scene.send('calm', ['meanwhile'])
     assert.deepEqual(valuesOf(await scene.take('calm', 1)), ['meanwhile'])
     for (let left = 900_000; left >= 0; left -= 100_000)
-      await until(`${left} jobs are left`, async () => schedule.jobs.size <= left)
+      await until(`${left} jobs are left`, async () => queueLog.jobs.size <= left)
     // An append that takes too long is repeated.
     assert(nodes.leaderOf('flood', 0)!.highWatermark >= 1_000_000)
   })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
-import { LetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
+import { DeadLetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
 import { settingsIn } from '../../src/storage-node/jobs/store/job-record.ts'
 import { until } from '../harness/until.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -40,7 +40,7 @@ describe('a queue', () => {
     const waiting = scene.take('counted', 1)
     await queue.untilWaiting(1)
     await until('the cursor is stored', async () => queue.leader().store.rowOf('cursor') !== undefined)
-    const appends = t.mock.method(queue.leader().store.schedule, 'append')
+    const appends = t.mock.method(queue.leader().store.queueLog, 'append')
     await queue.add('a', 'b')
     const [first] = await waiting
     assert.equal(appends.mock.callCount(), 1)
@@ -52,9 +52,9 @@ describe('a queue', () => {
     assert.deepEqual(valuesOf(taken.jobs), ['b'])
     assert.equal(appends.mock.callCount(), 2)
 
-    const { end } = queue.leader().store.schedule.held
+    const { end } = queue.leader().store.queueLog.hosted
     for (let i = 0; i < 3; i++) assert.deepEqual(await queue.states('a', 'b'), ['completed', 'active'])
-    assert.equal(queue.leader().store.schedule.held.end, end)
+    assert.equal(queue.leader().store.queueLog.hosted.end, end)
   })
 
   test('a burst is dealt among the waiting workers', async () => {
@@ -233,7 +233,7 @@ describe('a queue', () => {
   test('a dead job is kept until its dead letter is written, also if another takes its id', async t => {
     const { scene } = shared
     const queue = await newQueue('dying', { historyMax: 0 })
-    const send = t.mock.method(LetterWriter.prototype, 'send', async () => 'it is away')
+    const send = t.mock.method(DeadLetterWriter.prototype, 'send', async () => 'it is away')
     await queue.add('a', 'b')
     const jobs = await scene.take('dying', 2)
     await scene.acknowledge('dying', { reject: jobs.map(({ receipt }) => ({ receipt, reason: 'broken' })) })

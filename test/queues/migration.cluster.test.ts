@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import { connect } from '../../packages/dmq-queue/src/index.ts'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { listOldRecords } from '../../src/shared/protocol/peers/messages.ts'
 import { PeerClient, UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { reservationOf, reservedUntil } from '../../src/storage-node/jobs/log/id-holders.ts'
@@ -263,7 +263,7 @@ describe('a queue that takes over from its share group', () => {
     const { scene } = shared
     const group = await groupOf(t, 'crowded')
     await group.kill(numbers(300))
-    await createTopic(scene, 'crowded.scheduled', scheduleTopicConfig('crowded'))
+    await createTopic(scene, 'crowded.scheduled', queueLogConfig('crowded'))
     await scene.leaderOf('crowded.scheduled')
     scene.leaveRoom(t, 'crowded.scheduled', 200)
     t.mock.method(scene.cluster.nodes.running[0]!.jobs.schedules, 'freeCapacity', async () => {})
@@ -287,7 +287,7 @@ describe('the raise to metadata.version 22', () => {
   async function oldQueue(scene: DeliveryScene, name: string, topic = name): Promise<void> {
     if (topic === name) {
       await createTopic(scene, name)
-      await createTopic(scene, `${name}.scheduled`, scheduleTopicConfig(name))
+      await createTopic(scene, `${name}.scheduled`, queueLogConfig(name))
     }
     await createTopic(scene, `dlq.${name}`, TAKES_LETTERS)
     await scene.configure(name, {

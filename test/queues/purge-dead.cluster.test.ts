@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { LetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
+import { DeadLetterWriter } from '../../src/storage-node/delivery/letter-writer.ts'
 import { until } from '../harness/until.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
@@ -16,7 +16,7 @@ describe('a purge of dead jobs', () => {
   async function withDyingJob(t: TestContext, name: string) {
     const { scene } = shared
     const queue = await queueIn(scene, name)
-    const letters = LetterWriter.prototype
+    const letters = DeadLetterWriter.prototype
     const send = t.mock.method(letters, 'send', async () => 'it is away')
     await queue.send(['dying'])
     const [job] = await scene.take(name, 1)

@@ -45,7 +45,7 @@ describe('races in a queue', () => {
       )
     const { dispatch, store } = queue.leader()
     for (const worker of 'abc') await dispatch.take(taking(worker, 100, 'first'))
-    const appends = t.mock.method(store.schedule.held, 'appendAsLeader')
+    const appends = t.mock.method(store.queueLog.hosted, 'appendAsLeader')
     const all = await Promise.all([...'abc'].map(worker => dispatch.take(taking(worker, 100, 'repeat'))))
     assert.deepEqual(
       all.map((taken: any) => taken.jobs.length),

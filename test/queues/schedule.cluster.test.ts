@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { DELAY_MS_MAX } from 'dmq-wire/base/due-time'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { RESERVED_ID } from '../../src/shared/protocol/kafka/scheduled-record.ts'
@@ -42,23 +42,23 @@ describe('scheduled records', () => {
         scene.write('POST', '/topics', { topicName, numPartitions: 1, replicationFactor: 1, config }),
       )
     if (config !== null) await topic(name, { 'retention.ms': '-1', ...config })
-    await topic(`${name}.later`, { ...scheduleTopicConfig(name), 'min.cleanable.dirty.ratio': '0' })
+    await topic(`${name}.later`, { ...queueLogConfig(name), 'min.cleanable.dirty.ratio': '0' })
     return `${name}.later`
   }
 
-  const show = (schedule: string, query = '') =>
-    shared.scene.atStorage('GET', `/schedules/${schedule}?${query}`)
+  const show = (queueLog: string, query = '') =>
+    shared.scene.atStorage('GET', `/schedules/${queueLog}?${query}`)
 
   test('a record of any producer reaches a topic after 40 days and not before; one of the past at once', async () => {
     const { scene } = shared
-    const schedule = await create('target')
+    const queueLog = await create('target')
     const now = Math.floor(scene.cluster.nodes.expiryClock.epoch())
     const jobs = [
       job('far', 'in 40 days', { ...after(40 * DAY_MS), 'dmq-key': 'ada', trace: 't' }),
       job('iso', 'in 41 days', { 'dmq-deliver-at': new Date(now + 41 * DAY_MS).toISOString() }),
       job('past', 'overdue', { 'dmq-deliver-at': now - DAY_MS }),
     ]
-    assert.equal((await scene.produce(schedule, batch(jobs, { codec: CODECS.gzip }))).errorCode, 0)
+    assert.equal((await scene.produce(queueLog, batch(jobs, { codec: CODECS.gzip }))).errorCode, 0)
     await scene.arrived('target', 1)
     await scene.advance(40 * DAY_MS - HOUR_MS)
     assert.deepEqual(valuesOf(await scene.records('target')), ['overdue'])
@@ -75,22 +75,22 @@ describe('scheduled records', () => {
 
   test('by its id a job is found, replaced, moved and cancelled; a new leader fires none of those that are gone', async () => {
     const { scene } = shared
-    const schedule = await create('changed')
+    const queueLog = await create('changed')
     await scene.send(
-      schedule,
+      queueLog,
       ['fired', 'replaced', 'moved', 'cancelled'].map(id => line(id, id, after(id === 'fired' ? 0 : '1h'))),
     )
-    await scene.send(schedule, [line('replaced', 'replacement', after('3h')), line('cancelled', null)])
-    await scene.atStorage('POST', `/schedules/${schedule}/move`, { id: 'moved', delayMs: '2h' })
-    await until('one has fired', async () => (await show(schedule)).count === 2)
+    await scene.send(queueLog, [line('replaced', 'replacement', after('3h')), line('cancelled', null)])
+    await scene.atStorage('POST', `/schedules/${queueLog}/move`, { id: 'moved', delayMs: '2h' })
+    await until('one has fired', async () => (await show(queueLog)).count === 2)
     // The tombstone of the fired job is committed before this one.
-    await scene.send(schedule, [line('unknown', null)])
+    await scene.send(queueLog, [line('unknown', null)])
 
-    await scene.bounce(1, [schedule])
-    assert.deepEqual(valuesOf((await show(schedule, 'limit=9')).jobs), ['moved', 'replacement'])
-    assert.deepEqual(valuesOf((await show(schedule, 'id=replaced')).jobs), ['replacement'])
-    assert.deepEqual((await show(schedule, 'id=fired')).jobs, [])
-    const url = `${scene.cluster.storage[0]!.url}/api/v1/storage/schedules/${schedule}/move`
+    await scene.bounce(1, [queueLog])
+    assert.deepEqual(valuesOf((await show(queueLog, 'limit=9')).jobs), ['moved', 'replacement'])
+    assert.deepEqual(valuesOf((await show(queueLog, 'id=replaced')).jobs), ['replacement'])
+    assert.deepEqual((await show(queueLog, 'id=fired')).jobs, [])
+    const url = `${scene.cluster.storage[0]!.url}/api/v1/storage/schedules/${queueLog}/move`
     const missing = await until('an answer', async () => {
       const answer = await ask('POST', url, { id: 'fired', delayMs: 5 })
       return answer.status < 503 && answer
@@ -107,31 +107,31 @@ describe('scheduled records', () => {
 
   test('a job that is scheduled anew while it is being appended survives its tombstone, compaction and a restart', async () => {
     const { scene } = shared
-    const schedule = await create('raced')
+    const queueLog = await create('raced')
     // The target commits nothing while this holds.
     const target = scene.cluster.nodes.leaderOf('raced', 0)!
     const whenCommitted = target.whenCommitted.bind(target)
     const held = Promise.withResolvers<() => void>()
     target.whenCommitted = (offset, done) => held.resolve(() => whenCommitted(offset, done))
-    await scene.send(schedule, [line('id', 'first', after(0))])
+    await scene.send(queueLog, [line('id', 'first', after(0))])
     const goOn = await held.promise
     target.whenCommitted = whenCommitted
-    await scene.send(schedule, [line('id', 'second', after('30d'))])
+    await scene.send(queueLog, [line('id', 'second', after('30d'))])
     goOn()
 
     await until('the schedule is compacted', async () => {
       await scene.advance(2 * HOUR_MS)
-      return !valuesOf(await scene.records(schedule)).includes('first')
+      return !valuesOf(await scene.records(queueLog)).includes('first')
     })
-    await scene.bounce(1, [schedule])
-    assert.deepEqual(valuesOf((await show(schedule, 'id=id')).jobs), ['second'])
+    await scene.bounce(1, [queueLog])
+    assert.deepEqual(valuesOf((await show(queueLog, 'id=id')).jobs), ['second'])
     await scene.advance(30 * DAY_MS)
     assert.deepEqual(valuesOf(await scene.arrived('raced', 2)), ['first', 'second'])
   })
 
   test('a schedule refuses what it could not deliver, and says why', async () => {
     const { scene } = shared
-    const schedule = await create('picky', { 'max.message.bytes': '1000' })
+    const queueLog = await create('picky', { 'max.message.bytes': '1000' })
     const refusals: [ReturnType<typeof job>, RegExp][] = [
       [job('a', 'v'), /either the header dmq-deliver-at or dmq-delay-ms, and this one has neither/],
       [job('a', 'v', { ...after(1), 'dmq-deliver-at': 0 }), /has both/],
@@ -142,7 +142,7 @@ describe('scheduled records', () => {
       [job(RESERVED_ID, null), /reserved/],
     ]
     for (const [bad, message] of refusals) {
-      const outcome = await scene.produce(schedule, batch([job('good', 'v', after('1h')), bad]))
+      const outcome = await scene.produce(queueLog, batch([job('good', 'v', after('1h')), bad]))
       assert.match(`${outcome.errorMessage}`, message)
       assert.deepEqual(
         outcome.recordErrors.map(({ batchIndex }) => batchIndex),
@@ -150,27 +150,27 @@ describe('scheduled records', () => {
       )
     }
     const form = { producer: { producerId: 1, producerEpoch: 0 }, isTransactional: true }
-    const inTransaction = await scene.produce(schedule, batch([job('a', 'v', after(1))], form), 'id')
+    const inTransaction = await scene.produce(queueLog, batch([job('a', 'v', after(1))], form), 'id')
     assert.equal(inTransaction.errorCode, KAFKA_ERRORS.INVALID_RECORD)
-    assert.equal((await show(schedule)).count, 0)
+    assert.equal((await show(queueLog)).count, 0)
 
     const changes: [string, string, object, RegExp][] = [
-      ['POST', `/topics/${schedule}/partitions`, { numPartitions: 2 }, /a schedule .* has one/],
+      ['POST', `/topics/${queueLog}/partitions`, { numPartitions: 2 }, /a schedule .* has one/],
       [
         'PATCH',
-        `/topics/${schedule}`,
+        `/topics/${queueLog}`,
         { config: { 'cleanup.policy': 'delete' } },
         /needs cleanup.policy=compact/,
       ],
       [
         'PATCH',
-        `/topics/${schedule}`,
-        { config: { 'dmq.schedule.target': schedule } },
+        `/topics/${queueLog}`,
+        { config: { 'dmq.schedule.target': queueLog } },
         /names that topic itself/,
       ],
       [
         'PATCH',
-        `/topics/${schedule}`,
+        `/topics/${queueLog}`,
         { config: { 'dmq.schedule.target': '__consumer_offsets' } },
         /begin with __/,
       ],
@@ -181,17 +181,17 @@ describe('scheduled records', () => {
 
   test('beyond its memory a node refuses new ids, and still takes replacements and cancels', async t => {
     const { scene } = shared
-    const schedule = await create('full')
-    scene.leaveRoom(t, schedule, 2)
+    const queueLog = await create('full')
+    scene.leaveRoom(t, queueLog, 2)
     const codeOf = async (...jobs: ReturnType<typeof job>[]) =>
-      (await scene.produce(schedule, batch(jobs))).errorCode
+      (await scene.produce(queueLog, batch(jobs))).errorCode
     const later = (id: string) => job(id, 'v', after('1h'))
     assert.equal(await codeOf(later('a'), later('b')), 0)
     assert.equal(await codeOf(later('c')), KAFKA_ERRORS.POLICY_VIOLATION)
     assert.deepEqual([await codeOf(later('a'), job('b', null)), await codeOf(later('c'))], [0, 0])
-    const held = scene.cluster.nodes.leaderOf(schedule, 0)!
+    const held = scene.cluster.nodes.leaderOf(queueLog, 0)!
     await held.deleteBefore(held.highWatermark)
-    assert.equal((await show(schedule)).count, 0)
+    assert.equal((await show(queueLog)).count, 0)
   })
 
   test('unique and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
@@ -223,13 +223,13 @@ describe('scheduled records', () => {
     const name = await create('rewound')
     await scene.send(name, [line('id', 'v', after('1h'))])
     const { broker, jobs } = nodes.running[0]!
-    const { schedule } = jobs.schedules.of(nodes.leaderOf(name, 0)!)!
+    const { queueLog } = jobs.schedules.of(nodes.leaderOf(name, 0)!)!
     const [{ epoch }, { dueAt }] = [broker.expiryClock, (await show(name, 'id=id')).jobs[0]]
-    const proofs = t.mock.method(schedule, 'beginBatch')
+    const proofs = t.mock.method(queueLog, 'beginBatch')
     let isSetBack = false
     t.mock.method(broker.expiryClock, 'epoch', () => epoch() - (isSetBack ? 2 * HOUR_MS : 0))
     // The scheduler calls this between reading the time and its first round.
-    t.mock.method(schedule, 'followStart', () => {
+    t.mock.method(queueLog, 'followStart', () => {
       isSetBack ||= epoch() >= dueAt
     })
     await scene.advance(HOUR_MS + 60_000)
@@ -258,14 +258,14 @@ describe('scheduled records', () => {
 
   test('the marker of a transaction does not stop a schedule', async () => {
     const { scene } = shared
-    const schedule = await create('marked')
-    await scene.send(schedule, [line('id', 'v', after('1h'))])
+    const queueLog = await create('marked')
+    await scene.send(queueLog, [line('id', 'v', after('1h'))])
     const client = await RawClient.connect(scene.cluster.kafkaPorts[0]!)
     const raw = new RawTransactions(client, 1)
     const owner = await raw.begin()
-    const held = scene.cluster.nodes.leaderOf(schedule, 0)!
+    const held = scene.cluster.nodes.leaderOf(queueLog, 0)!
     const { end } = held
-    await until('the transaction is open', async () => (await raw.add(owner, schedule)) === 0)
+    await until('the transaction is open', async () => (await raw.add(owner, queueLog)) === 0)
     await raw.end(owner, false)
     client.close()
     await until('the marker is there', async () => held.end > end)
@@ -277,7 +277,7 @@ describe('scheduled records', () => {
     const { scene } = shared
     const topic = { topicName: 'halved', numPartitions: 2, replicationFactor: 1 }
     await scene.known(scene.write('POST', '/topics', topic))
-    const schedule = await create('halved', null)
+    const queueLog = await create('halved', null)
     const [stuck, sound] = [0, 1].map(partition => scene.cluster.nodes.leaderOf('halved', partition)!)
     const refusing = t.mock.method(stuck!, 'appendAsLeader', () => ({
       kind: 'notEnoughReplicas',
@@ -289,7 +289,7 @@ describe('scheduled records', () => {
     const jobs = Array.from({ length: 4_101 }, (_, i) =>
       job(`${i}`, 'v', { ...after(0), 'dmq-key': keyOf(i < 4_100 ? 0 : 1) }),
     )
-    assert.equal((await scene.produce(schedule, batch(jobs))).errorCode, 0)
+    assert.equal((await scene.produce(queueLog, batch(jobs))).errorCode, 0)
     await until('the last job has come', async () => sound!.highWatermark > 0)
     refusing.mock.restore()
     await until('all have come', async () => stuck!.highWatermark >= 4_100)
@@ -297,14 +297,14 @@ describe('scheduled records', () => {
 
   test('a job that its target refuses stays, is named, and holds up no other', async () => {
     const { scene } = shared
-    const schedule = await create('keyed', { 'cleanup.policy': 'compact' })
-    await scene.send(schedule, [
+    const queueLog = await create('keyed', { 'cleanup.policy': 'compact' })
+    await scene.send(queueLog, [
       line('keyless', 'a', after(0)),
       line('keyed', 'b', { ...after(0), 'dmq-key': 'k' }),
     ])
     assert.deepEqual(valuesOf(await scene.arrived('keyed', 1)), ['b'])
     const { refused } = await until('it is named', async () => {
-      const shown = await show(schedule)
+      const shown = await show(queueLog)
       return shown.refused.length > 0 ? shown : null
     })
     assert.equal(refused[0].id, 'keyless')
@@ -317,19 +317,19 @@ describe('scheduled records', () => {
 
   test('jobs that are due wait for a target that is missing, and then all arrive in their order', async () => {
     const { scene } = shared
-    const schedule = await create('absent', null)
+    const queueLog = await create('absent', null)
     const count = 9_000
     await scene.produce(
-      schedule,
+      queueLog,
       batch(Array.from({ length: count }, (_, i) => job(`${i}`, `${i}`, after(0)))),
     )
     await until('the fault is told', async () =>
-      /absent, does not exist/.test((await show(schedule)).fault ?? ''),
+      /absent, does not exist/.test((await show(queueLog)).fault ?? ''),
     )
     await scene.known(
       scene.write('POST', '/topics', { topicName: 'absent', numPartitions: 1, replicationFactor: 1 }),
     )
-    await until('all have arrived', async () => (await show(schedule)).count === 0)
+    await until('all have arrived', async () => (await show(queueLog)).count === 0)
     assert.equal(await scene.cluster.nodes.leaderOf('absent', 0)!.countRecords(), count)
     assert.deepEqual(
       valuesOf(await scene.records('absent')),

@@ -32,7 +32,7 @@ async function start() {
     leaderOf: (queue: string) =>
       cluster.nodes.running
         .flatMap(({ jobs }) => [...jobs.schedules.all])
-        .find(({ schedule }) => schedule.targetName === queue)!.queue!,
+        .find(({ queueLog }) => queueLog.targetName === queue)!.queue!,
     async [Symbol.asyncDispose]() {
       await app.close()
       await connection[Symbol.asyncDispose]()

@@ -227,7 +227,7 @@ test('a large purge frees its disk on each replica', async () => {
   await queue.sendMany(Array.from({ length: 60 }, () => ({ value: 'x'.repeat(100_000) })))
   const brokers = cluster.nodes.running.map(({ broker }) => broker)
   const bytes = () =>
-    brokers.map(broker => broker.held(broker.clusterView.image.topic('imports.scheduled')!.id, 0)!.bytes)
+    brokers.map(broker => broker.hosted(broker.clusterView.image.topic('imports.scheduled')!.id, 0)!.bytes)
   assert.ok(bytes().every(own => own > 6_000_000))
   await queue.purge()
   await until('the jobs have left the disks', async () => {

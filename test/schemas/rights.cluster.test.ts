@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { onCluster, onTopic } from 'dmq-wire/security/acl'
-import { settingsRight } from '../../src/shared/protocol/rest/subject-rights.ts'
+import { settingsPermission } from '../../src/shared/protocol/rest/subject-rights.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { until } from '../harness/until.ts'
 import { framed, order, registriesOf, registryAt } from './registry-client.ts'
@@ -92,7 +92,7 @@ test('subjects follow the rights on their topics, at storage nodes and through m
 })
 
 test("the settings of the default context need the right on the cluster, as the registry's do", () => {
-  assert.deepEqual(settingsRight(':.:'), onCluster('ALTER_CONFIGS'))
-  assert.deepEqual(settingsRight(':.::.:'), onCluster('ALTER_CONFIGS'))
-  assert.deepEqual(settingsRight(':.:orders-value'), onTopic('ALTER_CONFIGS', 'orders'))
+  assert.deepEqual(settingsPermission(':.:'), onCluster('ALTER_CONFIGS'))
+  assert.deepEqual(settingsPermission(':.::.:'), onCluster('ALTER_CONFIGS'))
+  assert.deepEqual(settingsPermission(':.:orders-value'), onTopic('ALTER_CONFIGS', 'orders'))
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
@@ -94,7 +94,7 @@ describe('rights on flows', () => {
   /** Restores a schedule with one record, of this kind, that is a link to a child in the queue lower. Resolves with the refusal. */
   async function restoreLink(user: User, queue: string, kind: Kind, codec = 0): Promise<any> {
     const topicName = `${queue}.scheduled`
-    const config = { ...scheduleTopicConfig(queue), 'dmq.copy.of': 'backup' }
+    const config = { ...queueLogConfig(queue), 'dmq.copy.of': 'backup' }
     await ask(user, 'POST', 'metadata/topics', { topicName, numPartitions: 1, replicationFactor: 1, config })
     const child = { queue: 'lower', id: `of-${queue}` }
     const link = { ...child, parentId: 'p', parentQueue: queue, family: 900, index: 0, token: 't', round: 0 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
-import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { allowing, applicationAcls } from '../../src/shared/security/application-acls.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
 import { until } from '../harness/until.ts'
@@ -143,7 +143,7 @@ describe('rights on queues', () => {
   })
 
   test('to name a topic as the target of a schedule, or for letters, needs WRITE on it', async () => {
-    const config = scheduleTopicConfig
+    const config = queueLogConfig
     const topic = { topicName: 'own-schedule', numPartitions: 1, replicationFactor: 1 }
     await lacks(/WRITE.*mails/, 'owner', 'POST', '/topics', { ...topic, config: config(' mails') })
     await done('owner', 'POST', '/topics', { ...topic, config: config('own-target') })
@@ -165,7 +165,7 @@ describe('rights on queues', () => {
     await admin.connect()
     try {
       const entriesFor = (target: string) =>
-        Object.entries(scheduleTopicConfig(target)).map(([name, value]) => ({ name, value }))
+        Object.entries(queueLogConfig(target)).map(([name, value]) => ({ name, value }))
       const create = (target: string) =>
         admin.createTopics({
           topics: [{ topic: 'own-kafka', configEntries: entriesFor(target) }],

@@ -25,7 +25,7 @@ export function ledShareOf({ assembled }: BrokerProcess, key: TopicIdPartition &
 /** True if it leads a queue that has a job with this id, committed or not. */
 export function hasJob(process: BrokerProcess, id: string): boolean {
   return [...schedulesOf(process).all].some(
-    ({ schedule }) => schedule.statuses.table.get(hashOf('status', id)) !== undefined,
+    ({ queueLog }) => queueLog.statuses.table.get(hashOf('status', id)) !== undefined,
   )
 }
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { LINES } from 'dmq-wire/rest/record-schemas'
 import { connect, type Queue } from '../../packages/dmq-queue/src/index.ts'
@@ -191,7 +191,7 @@ async function sendUpTo(
 async function delay({ storage }: Cluster, job: number, delayed: Sent[]): Promise<void> {
   const headers = [{ name: SCHEDULE_HEADERS.delay, value: `${-job % 3_000}` }]
   const { url } = storage[(-job % 7) % storage.length]!
-  const answer = await fetch(`${url}/api/v1/storage/records/${scheduleNameOf(QUEUE)}`, {
+  const answer = await fetch(`${url}/api/v1/storage/records/${queueLogNameOf(QUEUE)}`, {
     method: 'POST',
     headers: { 'content-type': LINES },
     body: JSON.stringify({ key: `${job}`, value: `${job}`, headers }),
@@ -209,7 +209,7 @@ async function drained(cluster: Cluster): Promise<void> {
     async () => {
       const schedule = await ask(
         'GET',
-        `${cluster.storage[0]!.url}/api/v1/storage/schedules/${scheduleNameOf(QUEUE)}`,
+        `${cluster.storage[0]!.url}/api/v1/storage/schedules/${queueLogNameOf(QUEUE)}`,
       )
       const { body: queue } = await cluster.read(`/queues/${QUEUE}`)
       const { partitions } = (await cluster.read(`/consumer-groups/${GROUP}`)).body.share

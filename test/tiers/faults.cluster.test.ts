@@ -67,7 +67,7 @@ test('a replica that has missed a deletion begins where the bucket does, when it
   const { nodes, topicId } = cluster
   await write(cluster, numbers(0, 4))
   await cluster.inTime('both have evicted', () =>
-    nodes.running.every(({ broker }) => broker.held(topicId, 0)!.localStart === 4),
+    nodes.running.every(({ broker }) => broker.hosted(topicId, 0)!.localStart === 4),
   )
   await cluster.kill(2)
   await ledBy(cluster, 1)

@@ -39,7 +39,7 @@ export async function startTiered(replicas = [1], config = {}, flags = {}) {
     replicaOn: (id: number) =>
       [
         ...cluster.nodes.running.find(({ broker }) => broker.clusterView.brokerId === id)!.broker.tiers.all,
-      ].find(({ held }) => held.topicId === topicId)!.held,
+      ].find(({ hosted }) => hosted.topicId === topicId)!.hosted,
   })
 }
 

@@ -1,7 +1,7 @@
 // What only DMQ is asked: whether history, schedules and failures cost it anything.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { SendOptions } from '../../../packages/dmq-queue/src/index.ts'
 import { numberIn } from '../../../test/harness/proc.ts'
 import type { ServerProcess } from '../../../test/harness/server-process.ts'
@@ -101,7 +101,7 @@ export async function pauseAfterKill(
   { queue, send, work }: DmqQueue,
   isSilent: boolean,
 ): Promise<Figures> {
-  const leader = await dmq.leaderOf(scheduleNameOf(queue.name))
+  const leader = await dmq.leaderOf(queueLogNameOf(queue.name))
   const resumed = Promise.withResolvers<number>()
   // The round before may have left jobs.
   const after = crypto.randomUUID()
@@ -129,7 +129,7 @@ export async function pauseAfterKill(
 
 /** Kills the leader of a schedule. Its successor has the log already, so what it grows by is the memory of the jobs. */
 export async function loadSchedule(dmq: DmqQueues, { queue }: DmqQueue, count: number): Promise<Figures> {
-  const topic = scheduleNameOf(queue.name)
+  const topic = queueLogNameOf(queue.name)
   const leader = await dmq.leaderOf(topic)
   const others = dmq.storage.filter(node => node !== leader)
   const before = others.map(residentMiB)

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Figures } from '../rows.ts'
 import type { DmqQueue, DmqQueues } from './dmq.ts'
 import { inBulks, residentMiB } from './own-rows.ts'
@@ -31,7 +31,7 @@ export async function lookUpCost({ queue }: DmqQueue, count: number): Promise<Fi
 
 /** Kills the leader of the schedule, and measures until its successor answers. That has the log already, so it grows by the statuses. */
 export async function loadStatuses(dmq: DmqQueues, { queue }: DmqQueue): Promise<Figures> {
-  const topic = scheduleNameOf(queue.name)
+  const topic = queueLogNameOf(queue.name)
   const leader = await dmq.leaderOf(topic)
   const others = dmq.storage.filter(node => node !== leader)
   const before = others.map(residentMiB)

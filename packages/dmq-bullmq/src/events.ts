@@ -2,7 +2,7 @@
 
 import type { IQueueBackend } from 'bullmq'
 import { isJson } from 'dmq-wire/base/json-text'
-import { deduplicationIdIn } from 'dmq-wire/rest/bullmq-deduplication'
+import { parseDeduplicationId } from 'dmq-wire/rest/bullmq-deduplication'
 import type { JobEvent } from 'dmq-wire/rest/job-read-schemas'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { type Fields, within } from './job-json.ts'
@@ -45,7 +45,7 @@ function eventsOf({ event, id: jobId, from, fields, ...facts }: JobEvent): Field
       return [{ event, jobId, prev: from === 'waiting' ? 'wait' : from! }]
     case 'duplicated': {
       if (fields?.isSilent !== undefined) return []
-      const deduplicationId = deduplicationIdIn(facts.duplicateOf ?? '')
+      const deduplicationId = parseDeduplicationId(facts.duplicateOf ?? '')
       return [
         deduplicationId === null
           ? { event, jobId }

@@ -112,7 +112,7 @@ export function jobJsonOf(
   { key, value }: { readonly key: Content; readonly value: Content },
 ): JobJson {
   const { id, state, fields, attemptsMax, parent, children } = status
-  const opts = optsIn(fields.opts) ?? { attempts: attemptsMax ?? 0 }
+  const opts = parseOpts(fields.opts) ?? { attempts: attemptsMax ?? 0 }
   // A child inherits the key of its parent, and a Kafka record brings its own.
   if (typeof key === 'string' && key !== '' && key.length <= KEY_LIMITS.length) opts.group ??= { id: key }
   const fault = faultIn(value)
@@ -175,7 +175,7 @@ export function failedReasonOf({ state, fields, failures }: JobStatus): string |
   return state === 'failed' ? fields.failedReason || last : (fields.failedReason ?? last) || undefined
 }
 
-function optsIn(text: string | undefined): JobsOptions | null {
+function parseOpts(text: string | undefined): JobsOptions | null {
   try {
     const opts: unknown = JSON.parse(text ?? 'null')
     return typeof opts === 'object' ? opts : null

@@ -10,7 +10,7 @@ import type { AnswerOf, Route } from 'dmq-wire/rest/route'
 import * as routes from 'dmq-wire/rest/routes'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import type { JobStatus } from 'dmq-wire/rest/status-schemas'
-import { lackingRightIn } from 'dmq-wire/rest/texts/lacking-right'
+import { missingPermissionOf } from 'dmq-wire/rest/texts/missing-permission'
 import type { Nodes, Patience } from '../../dmq-queue/src/internal.ts'
 import { CHANGE_MS, JobCalls, QueueError, succeeded, throughOutages } from '../../dmq-queue/src/internal.ts'
 import type { Claim } from './claims.ts'
@@ -23,7 +23,7 @@ const FLAGS = { send: '--send', work: '--work', manage: '--manage' }
 const ABOUT_JOB = ['UNKNOWN_JOB', 'WRONG_JOB_STATE', 'LOCK_LOST', 'CHILDREN_ARE_OPEN', 'CHILDREN_HAVE_FAILED']
 
 /** What a call needs. `configure`: ALTER_CONFIGS on the queue's group. */
-export type Need = keyof typeof FLAGS | 'configure'
+export type Permission = keyof typeof FLAGS | 'configure'
 export type Conditions = Pick<ChangesBody, 'ifNotes' | 'ifJobs'>
 /** `leftMs` null: it does not expire. */
 export type ReadNote = Note & { readonly leftMs: number | null }
@@ -61,7 +61,7 @@ export class Link {
   }
 
   /** Calls that are made in one order are carried out in it, also while the queue is being created. */
-  async call<T>(need: Need, work: () => Promise<T>): Promise<T> {
+  async call<T>(need: Permission, work: () => Promise<T>): Promise<T> {
     if (!this.#shared.isReady) await this.#shared.open()
     try {
       return await work()
@@ -75,9 +75,9 @@ export class Link {
     }
   }
 
-  #advised(error: QueueError, need: Need): QueueError {
+  #advised(error: QueueError, need: Permission): QueueError {
     if (!isRefusal(error)) return error
-    const { fact, user = 'USER' } = lackingRightIn(error.message)
+    const { fact, user = 'USER' } = missingPermissionOf(error.message)
     const rights =
       need === 'configure'
         ? { '--group': this.queue, '--operation': 'alter-configs' }
@@ -89,7 +89,7 @@ export class Link {
   }
 
   ask<R extends Route>(
-    need: Need,
+    need: Permission,
     request: RestRequest<R>,
     answerMs?: number,
     signal?: AbortSignal,
@@ -107,13 +107,13 @@ export class Link {
   }
 
   /** Resolves also if the job is missing or in another state. Throws any other refusal. */
-  tryChange(need: Need, change: Change, patience: Patience = 'waits'): Promise<ChangeResult> {
+  tryChange(need: Permission, change: Change, patience: Patience = 'waits'): Promise<ChangeResult> {
     const send = (): Promise<ChangeResult> =>
       this.call(need, () => this.calls.tryChange(change, this.patience && patience, this.patience, aboutJob))
     return this.patience === undefined ? send() : throughOutages(send, this.patience)
   }
 
-  async change(need: Need, change: Change): Promise<ChangeResult> {
+  async change(need: Permission, change: Change): Promise<ChangeResult> {
     return succeeded(await this.tryChange(need, change))
   }
 
@@ -124,7 +124,7 @@ export class Link {
   }
 
   /** Makes all changes or none. Null: a note or a job has changed since it was read. */
-  changeIf(need: Need, conditions: Conditions, changes: Change[]): Promise<ChangeResult[] | null> {
+  changeIf(need: Permission, conditions: Conditions, changes: Change[]): Promise<ChangeResult[] | null> {
     return this.call(
       need,
       async () =>

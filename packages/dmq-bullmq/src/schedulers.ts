@@ -8,10 +8,10 @@ import {
   movedOn,
   nextByInterval,
   nextInInterval,
+  parseSchedulerId,
   releaseOf,
   removalOf,
   SCHEDULER_ID_LENGTH_MAX,
-  schedulerIdIn,
   schedulerJobId,
   schedulerNoteName,
 } from 'dmq-wire/rest/bullmq-schedulers'
@@ -186,7 +186,7 @@ export function schedulers(link: Link, report: (error: unknown) => void) {
         const { notes = [] } = await link.read({
           sortedNotes: { from, limit: Math.min(STATUS_LIMITS.page, last - from), isReversed: !isAscending },
         })
-        for (const note of notes) if (note !== null) all.push(schedulerIdIn(note.name), `${note.sortKey}`)
+        for (const note of notes) if (note !== null) all.push(parseSchedulerId(note.name), `${note.sortKey}`)
         count = notes.length
       }
       return all

@@ -121,7 +121,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
     return resultFault(link.queue, result, resultBytesMax ?? undefined)
   }
 
-  /** A job whose options leave no room for its stacks must still end. Its failure has the reason too. */
+  /** A job whose options leave no space for its stacks must still end. Its failure has the reason too. */
   function sendWith(
     change: ChangeOf<'end'>,
     fields: Fields | undefined,
@@ -145,7 +145,7 @@ export function working({ link, options, fetcher, claims, report, closing }: Wor
   async function sendWithSuccessor(change: ChangeOf<'end'>, deduplicationId: string): Promise<ChangeResult> {
     for (const name = successorNoteName(deduplicationId); ;) {
       const value = (await link.note(name))?.value ?? null
-      // As the successor of an active job it is taken also where there is no room.
+      // As the successor of an active job it is taken also where there is no space.
       const state = value === null ? undefined : (await link.status(change.id))?.state
       const next = value === null ? null : { ...JSON.parse(value), timestamp: Date.now() }
       const following =

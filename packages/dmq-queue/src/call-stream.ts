@@ -182,7 +182,7 @@ export class CallStream {
         if (id === 0) this.#pingBytes += frameOf([id, status, headers], frame.body).length
         const call = this.#open.get(id)
         if (call === undefined) continue
-        const body = responseIn(call.route, frame.body)
+        const body = parseResponse(call.route, frame.body)
         this.#end(call).resolve({ status, headers, body })
       }
     } catch (error) {
@@ -207,7 +207,7 @@ export class CallStream {
   }
 }
 
-function responseIn(route: string, bytes: Buffer): unknown {
+function parseResponse(route: string, bytes: Buffer): unknown {
   const jsonEnd = jsonEndIn(bytes)
   const body = bodyIn(bytes.toString('utf8', 0, jsonEnd))
   if (

@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto'
 import { isDate } from 'node:util/types'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
-import { TicketWriter } from 'dmq-wire/rest/client/ticket-writer'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
+import { IdempotentWriter } from 'dmq-wire/rest/client/idempotent-writer'
 import { contentOfText } from 'dmq-wire/rest/exact-text'
 import { requestOf } from 'dmq-wire/rest/request'
 import * as routes from 'dmq-wire/rest/routes'
@@ -36,7 +36,7 @@ export class Publisher {
     })
     this.#topic ??= this.#askForTopic()
     const topic = await this.#topic
-    if (topic === scheduleNameOf(this.#queue.name))
+    if (topic === queueLogNameOf(this.#queue.name))
       throw new QueueError(
         'INVALID_REQUEST',
         `the queue ${this.#queue.name} has no topic to publish to. Use send`,
@@ -44,9 +44,9 @@ export class Publisher {
     shared.requireOpen('send')
     const sender = shared.sender(
       `events of ${topic}`,
-      () => new Sender(shared.nodes, topic, `there is no topic ${topic}`, new TicketWriter(topic)),
+      () => new Sender(shared.nodes, topic, `there is no topic ${topic}`, new IdempotentWriter(topic)),
     )
-    sender.requireRoom()
+    sender.requireCapacity()
     let written: Published | undefined
     const result = await sender.send(line, signal, one => {
       written = one as Published

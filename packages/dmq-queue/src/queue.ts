@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { moveJob } from 'dmq-wire/rest/client/move-job'
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { checked, checkedName, shown } from './checks.ts'
@@ -94,8 +94,8 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
     { parse, topic, format = 'json', lossyJson = false }: QueueOptions<Value>,
   ) {
     this.name = name
-    const named = topic === false ? scheduleNameOf(name) : topic
-    this.topic = named === name || named === scheduleNameOf(name) ? undefined : named
+    const named = topic === false ? queueLogNameOf(name) : topic
+    this.topic = named === name || named === queueLogNameOf(name) ? undefined : named
     this.shared = shared
     this.parse = parse
     this.codec = { format, isLossy: lossyJson }
@@ -109,7 +109,7 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
     const job = this.#checkedJob(value, options)
     await traceSend(this.name, [job], async ([traced]) => {
       const line = jobLine(traced!)
-      this.#requireRoom()
+      this.#requireCapacity()
       if (outcomeOf(await this.#send(line, job.signal)) === 'duplicate') job.onDuplicate?.(job.id)
     })
     return job.id
@@ -132,7 +132,7 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
 
   async cancel(id: string): Promise<void> {
     const line = changeLine({ unschedule: { id: checkedName('the id', id) } })
-    this.#requireRoom()
+    this.#requireCapacity()
     outcomeOf(await this.#send(line))
   }
 
@@ -155,9 +155,9 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
       : result
   }
 
-  #requireRoom(): void {
+  #requireCapacity(): void {
     this.shared.requireOpen('send')
-    this.#sender.requireRoom()
+    this.#sender.requireCapacity()
   }
 
   async sendMany(
@@ -178,7 +178,7 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
 
   async #writeAll(jobs: readonly CheckedJob[], signal: AbortSignal | undefined): Promise<string[]> {
     const lines = forAll(jobs, jobLine)
-    this.#requireRoom()
+    this.#requireCapacity()
     const results = await Promise.all(jobs.map((job, i) => this.#send(lines[i]!, job.signal ?? signal)))
     for (const [i, { id, onDuplicate }] of jobs.entries()) if (results[i] === 'duplicate') onDuplicate?.(id)
     const failed = results.filter(result => typeof result !== 'string')
@@ -202,7 +202,7 @@ export class JobQueue<Value, Result = unknown> implements Queue<Value, Result> {
     const due = dueOf(checked('reschedule', when))
     if (due === null) throw invalid('reschedule needs one of delay, delayMs and at')
     const body = { id: checkedName('the id', id), ...due }
-    const schedule = scheduleNameOf(this.name)
+    const schedule = queueLogNameOf(this.name)
     return this.shared.nodes.retry(async (ask, countLost) => {
       // The first request only learns the version of the schedule, and moves nothing.
       let lostAtFirst: number | undefined

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { atPresentVersion } from 'dmq-wire/rest/client/move-job'
 import { contentOfText } from 'dmq-wire/rest/exact-text'
 import type { Content } from 'dmq-wire/rest/record-schemas'
@@ -85,7 +85,7 @@ export class Repeats {
   async #call<T>(call: (ask: Ask, params: { readonly topic: string }) => Promise<T>): Promise<T> {
     this.#shared.requireOpen('send')
     try {
-      return await this.#shared.nodes.retry(ask => call(ask, { topic: scheduleNameOf(this.#queue) }))
+      return await this.#shared.nodes.retry(ask => call(ask, { topic: queueLogNameOf(this.#queue) }))
     } catch (error) {
       throw (error as QueueError).code === 'UNKNOWN_TOPIC'
         ? new QueueError('UNKNOWN_TOPIC', noQueueText(this.#queue))

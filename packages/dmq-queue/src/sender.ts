@@ -1,7 +1,7 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { ChangeWriter, changeIn } from 'dmq-wire/rest/client/change-writer'
-import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/ticket-writer'
-import { TicketWriter } from 'dmq-wire/rest/client/ticket-writer'
+import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/idempotent-writer'
+import { IdempotentWriter } from 'dmq-wire/rest/client/idempotent-writer'
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import type { WrittenLine } from 'dmq-wire/rest/record-schemas'
 import { AbortWatch } from './abort-watch.ts'
@@ -26,7 +26,7 @@ export type SendResult = 'stored' | 'duplicate' | QueueError
 
 type LineResult = WrittenLine | ChangeResult
 type Outcome = WriteOutcome<LineResult>
-type Writer = TicketWriter | ChangeWriter
+type Writer = IdempotentWriter | ChangeWriter
 
 /** `waits`: it outlasts any outage. `yields`: that too, but the oldest such sends fail with `OVERLOADED` when too many wait. */
 export type Patience = 'waits' | 'yields'
@@ -91,14 +91,14 @@ export class Sender {
   onLongWait: ((error: QueueError) => void) | undefined
 
   /** `ifMissing`: the message for a topic that does not exist. */
-  constructor(nodes: Nodes, topic: string, ifMissing: string, writer: Writer = new TicketWriter(topic)) {
+  constructor(nodes: Nodes, topic: string, ifMissing: string, writer: Writer = new IdempotentWriter(topic)) {
     this.#nodes = nodes
     this.#topic = topic
     this.#writer = writer
     this.#ifMissing = ifMissing
   }
 
-  requireRoom(): void {
+  requireCapacity(): void {
     if (this.#waitingLength < WAITING_LENGTH_MAX) return
     const message = `over ${WAITING_LENGTH_MAX / 2 ** 20} MiB wait to be sent to ${this.#topic}; await earlier sends first`
     throw new QueueError('OVERLOADED', message)
@@ -128,7 +128,7 @@ export class Sender {
       this.draining ??= this.#drain()
       if (this.#deadline === undefined && patience === undefined) this.#watchDeadline()
       if (subject !== undefined) this.#replaceOlder(subject, send)
-      if (patience === 'yields') this.#makeRoomFor(send)
+      if (patience === 'yields') this.#makeSpaceFor(send)
       if (signal !== undefined) this.#signals.add(signal, send)
     })
   }
@@ -152,7 +152,7 @@ export class Sender {
     this.#lastOfSubject.set(subject, send)
   }
 
-  #makeRoomFor(send: Send): void {
+  #makeSpaceFor(send: Send): void {
     this.#yielding.add(send)
     this.#yieldingLength += send.line.length
     for (const oldest of this.#yielding) {
@@ -171,7 +171,7 @@ export class Sender {
     // Those who hear of a success often send again at once. A turn later they all share a request.
     for (await nextTurn(); this.#hasMore(); await nextTurn()) {
       // The ticket comes before the body is made. Or each send that ends meanwhile would cut the request for it short.
-      const first = this.#writer.hasTicket ? null : await this.#attempts(this.#begin([]), [])
+      const first = this.#writer.hasIdempotencyToken ? null : await this.#attempts(this.#begin([]), [])
       if (this.#write?.hangUp.signal.aborted === true || this.#waiting.size === 0) this.#write = null
       else await this.#writeNext(first?.failure == null ? null : first)
     }
@@ -283,7 +283,7 @@ export class Sender {
   /** The sends that stay open have to go again. */
   #settle(write: Write, sends: readonly Send[], { results, failure, isDoubtful }: Outcome): void {
     const refusals =
-      this.#writer instanceof TicketWriter ? results.filter(result => 'error' in result).length : 0
+      this.#writer instanceof IdempotentWriter ? results.filter(result => 'error' in result).length : 0
     const goesAgain =
       failure === null ||
       write.hangUp.signal.aborted ||
@@ -361,7 +361,7 @@ export class Sender {
     const error = queueErrorOf(failure, mayBeStored)
     if (error.code === 'UNKNOWN_TOPIC') return new QueueError(error.code, this.#ifMissing, { mayBeStored })
     const what =
-      this.#writer instanceof TicketWriter ? 'The event' : 'add' in changeIn(line) ? 'The job' : 'It'
+      this.#writer instanceof IdempotentWriter ? 'The event' : 'add' in changeIn(line) ? 'The job' : 'It'
     error.message += mayBeStored ? `. ${what} may be stored, or not` : `. ${what} is not stored`
     return error
   }

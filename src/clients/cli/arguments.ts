@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { amountIn, type Measure, unitsText } from 'dmq-wire/base/units'
+import { type Measure, parseAmount, unitsText } from 'dmq-wire/base/units'
 
 /** Timers fire at once if they are set for longer. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -10,7 +10,7 @@ export function wholeNumber(text: string): number {
 
 /** Reads a whole number from 0 on, which may have a unit of its measure. */
 export function amount(text: string, measure: Measure | null): number {
-  const number = amountIn(text, measure)
+  const number = parseAmount(text, measure)
   if (number !== null && number >= 0 && number <= Number.MAX_SAFE_INTEGER) return Number(number)
   throw new InvalidArgumentError(
     `a whole number is expected${measure === null ? '' : `: ${unitsText(measure)}`}.`,

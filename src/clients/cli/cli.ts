@@ -31,7 +31,7 @@ import { user } from './commands/user.ts'
 import { wait } from './commands/wait.ts'
 import { orderOptions } from './option-order.ts'
 
-/** Entry point of this room: adds the commands that talk to a running cluster. They use only its REST API. */
+/** Entry point of this module: adds the commands that talk to a running cluster. They use only its REST API. */
 export function addClusterCommands(program: Command): void {
   topic(program)
   produce(program)

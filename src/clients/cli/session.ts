@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { addressesIn, clusterIn } from 'dmq-wire/base/client-variables'
+import { clusterIn, parseAddresses } from 'dmq-wire/base/client-variables'
 import { nodeUrl } from 'dmq-wire/base/node-address'
 import { printable, printableValue } from 'dmq-wire/base/printable'
 import type { Transport } from 'dmq-wire/rest/client/call'
@@ -140,7 +140,7 @@ function nodesToAsk(command: Command): { urls: string[]; storageUrls: string[] }
     const { metadata, storage } = readServices(services)
     return { urls: metadata.map(({ url }) => url), storageUrls: storage.map(({ url }) => url) }
   }
-  const urls = addressesIn(bootstrap).map(text => nodeUrl(text) ?? noAddress(command, text))
+  const urls = parseAddresses(bootstrap).map(text => nodeUrl(text) ?? noAddress(command, text))
   return { urls, storageUrls: bootstrap === DEFAULT_BOOTSTRAP ? DEFAULT_STORAGE : urls }
 }
 

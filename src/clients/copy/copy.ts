@@ -1,15 +1,15 @@
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import type { BackupFacts } from '../../shared/protocol/kafka/backup-facts.ts'
+import { BackupRepairer } from './backup-repairer.ts'
 import { AppendsLost, nameOf, type Source, type SourceGroup, type Target, type WholeTopic } from './ends.ts'
 import { GroupCopy } from './group-copy.ts'
 import { Lanes, stallOf, type Totals } from './lanes.ts'
-import { Mender } from './mender.ts'
 import type { CopyOptions } from './options.ts'
 import { Outages } from './outages.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import { Patience } from './patience.ts'
 import { type PlannedTopic, Planner } from './planner.ts'
-import { ScheduleCopy } from './schedule-copy.ts'
+import { QueueLogCopy } from './queue-log-copy.ts'
 import { SourceDeletions } from './source-deletions.ts'
 import { tombstoneWarning } from './topic-plan.ts'
 
@@ -30,8 +30,8 @@ export class Copy {
   readonly planner: Planner
   readonly groupCopy: GroupCopy
   readonly #lanes: Lanes
-  readonly #mender: Mender
-  readonly #schedules: ScheduleCopy
+  readonly #repairer: BackupRepairer
+  readonly #schedules: QueueLogCopy
   /** When the first look of the round began, in epoch milliseconds. */
   #roundBeganAt = 0
   #firstRoundBeganAt: number | null = null
@@ -60,14 +60,14 @@ export class Copy {
     this.planner = planner
     this.groupCopy = new GroupCopy({ source, target, planner, outages, options })
     this.#lanes = new Lanes(source, target, outages, options)
-    this.#mender = new Mender(source, target, outages, options)
+    this.#repairer = new BackupRepairer(source, target, outages, options)
     const look = () => this.#look().then(() => this.#createTopics())
-    this.#schedules = new ScheduleCopy({
+    this.#schedules = new QueueLogCopy({
       source,
       target,
       planner,
       outages,
-      mender: this.#mender,
+      repairer: this.#repairer,
       options,
       look,
     })
@@ -96,7 +96,7 @@ export class Copy {
       ...this.planner.faults,
       ...this.groupCopy.faults,
       ...this.partitions.flatMap(({ fault }) => fault ?? []),
-      ...this.#mender.faults,
+      ...this.#repairer.faults,
     ]
   }
 
@@ -127,7 +127,7 @@ export class Copy {
   /** Copies what {@link plan} has found, and then the groups. */
   async run(signal?: AbortSignal, withGroups = true): Promise<void> {
     await this.#createTopics()
-    await this.#mender.findDamage(this.partitions)
+    await this.#repairer.findDamage(this.partitions)
     for (let patience = new Patience(this.options), commits = this.#commitsWithRecords; ;)
       try {
         const bytesBefore = this.totals.bytes
@@ -177,7 +177,7 @@ export class Copy {
       if (!this.#lanes.isStale && !retries) {
         if (this.partitions.some(({ isDone }) => !isDone)) continue
         if (await this.#schedules.advance()) continue
-        await this.#mender.mend(this.partitions)
+        await this.#repairer.repair(this.partitions)
         await this.#schedules.dropGoneJobs()
         if (!this.partitions.some(({ needsLook }) => needsLook)) break
         if (++looks > LOOKS_MAX) return this.#giveUpCatchingUp()

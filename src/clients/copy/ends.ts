@@ -209,7 +209,7 @@ export interface Repair {
   /** True: damage is known, from that, from `--verify`, or from the preparation of an append. */
   isDamaged(place: TopicPartition): boolean
   /** Returns a line for each damage that stays. */
-  mend(place: TopicPartition, refetch: Refetch): Promise<string[]>
+  repair(place: TopicPartition, refetch: Refetch): Promise<string[]>
   /** Replaces the files that begin before an offset with what the source has left of them. Returns why it cannot; null: it has. */
   renew(place: TopicPartition, before: number, refetch: Refetch): Promise<string | null>
 }

@@ -19,7 +19,7 @@ import type { Outages, Subject } from './outages.ts'
 import { PartitionCopy } from './partition-copy.ts'
 import { PAUSE_MS } from './patience.ts'
 import { QueueParts } from './queue-parts.ts'
-import { lettersRenamer } from './renamed-letters.ts'
+import { deadLetterRenamer } from './renamed-letters.ts'
 import { renamedTopicConfig } from './renaming.ts'
 import {
   checkEnds,
@@ -225,7 +225,7 @@ export class Planner {
       )
       const copy = partitions[partition]
       copy.isCompacted ||= this.#source.isCluster && isCompacted(facts.config)
-      copy.renameRecords = lettersRenamer(renamed, facts.config)
+      copy.renameRecords = deadLetterRenamer(renamed, facts.config)
       copy.follow(offsets)
     }
     this.#planned.set(name, {

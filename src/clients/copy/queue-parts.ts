@@ -1,6 +1,6 @@
 import { FatalError } from 'dmq-wire/base/errors'
-import { USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
-import { scheduleNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
+import { DEFAULT_DEAD_LETTER_PREFIX } from 'dmq-wire/base/queue-log-name'
+import { queueLogNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { QUEUE_TOPIC, RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
 import type { SourceTopic, TargetTopic, TopicFacts } from './ends.ts'
 import type { CopyOptions } from './options.ts'
@@ -23,9 +23,9 @@ export class QueueParts {
 
   /** Returns the topic to which one of this name would belong; null: none. */
   static ownerOf(name: string): string | null {
-    const suffix = scheduleNameOf('')
+    const suffix = queueLogNameOf('')
     if (name.endsWith(suffix)) return name.slice(0, -suffix.length)
-    return name.startsWith(USUAL_LETTER_PREFIX) ? name.slice(USUAL_LETTER_PREFIX.length) : null
+    return name.startsWith(DEFAULT_DEAD_LETTER_PREFIX) ? name.slice(DEFAULT_DEAD_LETTER_PREFIX.length) : null
   }
 
   /** Resolves with the queues among these whose topics have other names, each with its topic. */
@@ -33,7 +33,7 @@ export class QueueParts {
     const queues = new Map<string, string>()
     for (const log of found) {
       const queue = QueueParts.ownerOf(log.name)
-      if (queue === null || log.name !== scheduleNameOf(queue)) continue
+      if (queue === null || log.name !== queueLogNameOf(queue)) continue
       if (!this.#subscribed.has(log.origin)) {
         const facts = await this.#factsOf(log)
         if (typeof facts === 'string') continue
@@ -67,7 +67,7 @@ export class QueueParts {
   ): Promise<SourceTopic[]> {
     const { renamed, tell } = this.#options
     for (const [queue, topic] of await this.furtherQueuesIn(topics)) {
-      const log = there.get(scheduleNameOf(queue))
+      const log = there.get(queueLogNameOf(queue))
       const lacksTopic = log?.config[QUEUE_TOPIC] === topic && there.get(topic)?.origin !== null
       if (log?.origin !== null || renamed.has(queue) || !(renamed.has(topic) || lacksTopic)) continue
       this.leftAlone.add(queue)
@@ -85,7 +85,7 @@ export class QueueParts {
     for (const [queue, topic] of await this.furtherQueuesIn(topics))
       if (
         renamed.has(queue) &&
-        topic !== scheduleNameOf(queue) &&
+        topic !== queueLogNameOf(queue) &&
         there.get(renamed.get(topic) ?? topic)?.origin === null
       )
         throw new FatalError(
@@ -95,7 +95,7 @@ export class QueueParts {
       const { name } = topic
       const owner = QueueParts.ownerOf(name)
       if (owner === null || !this.#options.renamed.has(owner)) continue
-      const follows = there.has(name) ? there.get(name)!.origin === null : name === scheduleNameOf(owner)
+      const follows = there.has(name) ? there.get(name)!.origin === null : name === queueLogNameOf(owner)
       if (follows && (await this.#isPartIn(topics, topic))) this.#followRename(name)
     }
   }
@@ -105,7 +105,10 @@ export class QueueParts {
     const owner = QueueParts.ownerOf(name)!
     const into = renamed.get(owner)
     if (into === undefined || renamed.has(name)) return
-    renamed.set(name, name === scheduleNameOf(owner) ? scheduleNameOf(into) : `${USUAL_LETTER_PREFIX}${into}`)
+    renamed.set(
+      name,
+      name === queueLogNameOf(owner) ? queueLogNameOf(into) : `${DEFAULT_DEAD_LETTER_PREFIX}${into}`,
+    )
     tell(`${name}: it belongs to the queue ${owner}, and is copied as ${renamed.get(name)}`)
   }
 
@@ -121,7 +124,7 @@ export class QueueParts {
       )
     const configs = new Map<string, Configured>()
     for (const one of topics.filter(({ name }) =>
-      [topic.name, ownerName, scheduleNameOf(ownerName)].includes(name),
+      [topic.name, ownerName, queueLogNameOf(ownerName)].includes(name),
     )) {
       const own = one === topic ? facts : await this.#factsOf(one)
       if (typeof own !== 'string') configs.set(one.name, own)
@@ -136,14 +139,14 @@ type Configured = Pick<TopicFacts, 'config'>
 
 /** Returns the dead-letter queue and the schedule of a queue, as far as they are among these topics. */
 function partsOf(queue: string, topics: ReadonlyMap<string, Configured>): string[] {
-  const letters = `${USUAL_LETTER_PREFIX}${queue}`
-  const schedule = topics.get(scheduleNameOf(queue))
+  const letters = `${DEFAULT_DEAD_LETTER_PREFIX}${queue}`
+  const schedule = topics.get(queueLogNameOf(queue))
   const owner = topics.get(queue)
   if (owner === undefined && !schedule?.config[QUEUE_TOPIC]) return []
   const hasSchedule = schedule !== undefined && scheduleTargetOf(schedule) === queue
   const isQueue = hasSchedule || owner?.config[RETENTION_WAITS_FOR] === queue
   const hasLetters = isQueue && topics.get(letters)?.config[TAKES_DEAD_LETTERS] === 'true'
-  return [...(hasLetters ? [letters] : []), ...(hasSchedule ? [scheduleNameOf(queue)] : [])]
+  return [...(hasLetters ? [letters] : []), ...(hasSchedule ? [queueLogNameOf(queue)] : [])]
 }
 
 /**
@@ -151,7 +154,7 @@ function partsOf(queue: string, topics: ReadonlyMap<string, Configured>): string
  * partly there.
  */
 export function withQueueParts(name: string, topics: ReadonlyMap<string, Configured>): string[] {
-  const topic = topics.get(scheduleNameOf(name))?.config[QUEUE_TOPIC] || name
+  const topic = topics.get(queueLogNameOf(name))?.config[QUEUE_TOPIC] || name
   const further = [...topics.values()].flatMap(
     log => (log.config[QUEUE_TOPIC] === topic && scheduleTargetOf(log)) || [],
   )

@@ -2,7 +2,7 @@
 
 import { TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'
-import { LETTER_HEADERS } from '../../shared/protocol/kafka/dead-letter.ts'
+import { DEAD_LETTER_HEADERS } from '../../shared/protocol/kafka/dead-letter.ts'
 import { type Header, recordsIn } from '../../shared/protocol/kafka/records.ts'
 import { thinnedBatch } from '../../shared/protocol/kafka/rewritten-batch.ts'
 import type { Config } from './ends.ts'
@@ -10,7 +10,7 @@ import type { Config } from './ends.ts'
 type Renamed = ReadonlyMap<string, string>
 
 /** Returns what gives the batches of a topic the new names. Their records must be readable. */
-export function lettersRenamer(renamed: Renamed, config: Config): (batch: Buffer) => Promise<Buffer> {
+export function deadLetterRenamer(renamed: Renamed, config: Config): (batch: Buffer) => Promise<Buffer> {
   if (renamed.size === 0 || config[TAKES_DEAD_LETTERS] !== 'true') return async batch => batch
   return async batch => {
     const records = recordsIn(await decompressed(batch))
@@ -27,6 +27,6 @@ export function lettersRenamer(renamed: Renamed, config: Config): (batch: Buffer
 }
 
 function newNameIn(renamed: Renamed, { name, value }: Header): string | undefined {
-  const hasName = name === LETTER_HEADERS.group || name === LETTER_HEADERS.topic
+  const hasName = name === DEAD_LETTER_HEADERS.group || name === DEAD_LETTER_HEADERS.topic
   return hasName && value !== null ? renamed.get(value.toString()) : undefined
 }

@@ -12,7 +12,7 @@ import type { Config } from './ends.ts'
 type Renamed = ReadonlyMap<string, string>
 type Mapped = { readonly config: Config; readonly notes: readonly string[] }
 
-export const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 /** Returns the id that a share group has at the target. */
 export function shareGroupName(renamed: Renamed, groupId: string): string {
@@ -41,13 +41,13 @@ export function renamedTopicConfig(renamed: Renamed, name: string, given: Config
 }
 
 export function renamedGroupConfig(renamed: Renamed, groupId: string, given: Config): Mapped {
-  const letters = given[LETTER_TOPIC]
+  const letters = given[DEAD_LETTER_TOPIC]
   if (!letters) return { config: given, notes: [] }
   const isShared = renamed.has(groupId) && !renamed.has(letters)
   return {
-    config: { ...given, [LETTER_TOPIC]: renamed.get(letters) ?? letters },
+    config: { ...given, [DEAD_LETTER_TOPIC]: renamed.get(letters) ?? letters },
     notes: isShared
-      ? [`its dead letters still go to ${letters}. Rename that topic too, or change ${LETTER_TOPIC}`]
+      ? [`its dead letters still go to ${letters}. Rename that topic too, or change ${DEAD_LETTER_TOPIC}`]
       : [],
   }
 }

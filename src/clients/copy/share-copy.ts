@@ -1,12 +1,12 @@
 import { counted } from 'dmq-wire/base/counted'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { isOldQueue } from '../../shared/metadata/old-queues.ts'
 import { DIRECT, MIGRATES } from '../../shared/metadata/share-config.ts'
 import type { CopiedShare } from '../../shared/protocol/rest/copy-schemas.ts'
 import { type CopiedShareGroup, nameOf, type SourceGroup, type SourceShares, type Target } from './ends.ts'
 import type { CopyOptions } from './options.ts'
 import type { Planner } from './planner.ts'
-import { LETTER_TOPIC, renamedGroupConfig, shareGroupName } from './renaming.ts'
+import { DEAD_LETTER_TOPIC, renamedGroupConfig, shareGroupName } from './renaming.ts'
 
 export type ShareCopyParts = {
   readonly target: Target
@@ -51,7 +51,7 @@ export class ShareCopy {
 
   /** A queue of release 0.7 or 0.8 accepts a record as soon as its schedule has the job. In a copy whose schedule lacks that, the job would be lost. */
   #isAheadOfSchedule({ groupId, shares }: ShareGroup): boolean {
-    const schedule = this.#parts.planner.topic(scheduleNameOf(groupId))
+    const schedule = this.#parts.planner.topic(queueLogNameOf(groupId))
     return shares.config?.[DIRECT] === 'true' && schedule?.partitions[0]?.isWhole === false
   }
 
@@ -75,7 +75,7 @@ export class ShareCopy {
         notes.push(
           `it is a queue of an older release, and becomes a queue when its topic is promoted. If Kafka's share consumers are to read it, give --share-group ${groupId}`,
         )
-      const letters = shares.config?.[LETTER_TOPIC]
+      const letters = shares.config?.[DEAD_LETTER_TOPIC]
       if (letters && this.#parts.planner.topic(letters) === undefined)
         notes.push(`its dead-letter queue is not copied. Add --topic ${letters}`)
       // While the source is at work, the number would be another in each round.

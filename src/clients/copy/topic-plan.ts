@@ -1,5 +1,5 @@
 import { FatalError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { timeText } from 'dmq-wire/base/time-text'
 import { durationText } from '../../shared/base/duration.ts'
 import { sizeText } from '../../shared/base/size-text.ts'
@@ -94,7 +94,7 @@ export function checkEnds(
 ): void {
   const names = new Set(topics.map(({ name }) => name))
   for (const [name, into] of renamed) {
-    if (!names.has(name) && !names.has(scheduleNameOf(name)))
+    if (!names.has(name) && !names.has(queueLogNameOf(name)))
       throw new FatalError(`--rename ${name}=${into}: no topic ${name} is copied`)
     if (names.has(into) && !renamed.has(into))
       throw new FatalError(

@@ -57,7 +57,7 @@ const APPLY_BYTES = 256 * 1024
 const APPLY_MS_MAX = 10
 
 /**
- * Entry point of this room, and its one loop: every event is stepped into the core. Once all events that are ready have been
+ * Entry point of this module, and its one loop: every event is stepped into the core. Once all events that are ready have been
  * stepped, the output is taken and carried out, in the order write, send, read, apply, answer.
  */
 export class Consensus {

@@ -1,6 +1,6 @@
 import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import { addressOf, hostPort, httpUrl } from 'dmq-wire/base/node-address'
-import type { Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import type { Network, PeerProcess, Target } from '../../shared/io/network.ts'
 import { isCopy, type Peers } from './peers.ts'
 
@@ -26,7 +26,7 @@ const REMEMBERED_MAX = 64
 export class PeerAdmission {
   readonly #network: Network
   readonly #peers: Pick<Peers, 'targetOf' | 'processOf' | 'isConnected' | 'faultOf'>
-  readonly #strangers: Strangers
+  readonly #strangers: ForeignNodes
   /** The process that was admitted last, by the id of its node. */
   readonly #admitted = new Map<number, Pick<Dialer, 'url' | 'process'>>()
   /** Why processes were refused, by incarnation id. Each has run beside its original, so it stays refused when that one restarts. */
@@ -36,7 +36,7 @@ export class PeerAdmission {
   constructor(
     network: Network,
     peers: Pick<Peers, 'targetOf' | 'processOf' | 'isConnected' | 'faultOf'>,
-    strangers: Strangers,
+    strangers: ForeignNodes,
   ) {
     this.#network = network
     this.#peers = peers

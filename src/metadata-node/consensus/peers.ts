@@ -114,7 +114,7 @@ export class Peers {
 
   /**
    * Returns the snapshot stream beside a link. If the two speak different protocols, the other node now runs another release,
-   * and the stream is dead. It is dialled anew: if its old protocol has no messages for snapshots, nothing would ever be sent
+   * and the stream is dead. It is dialled again: if its old protocol has no messages for snapshots, nothing would ever be sent
    * on it, and it would never notice that its other end is gone.
    */
   #bulkBeside(link: Link): Link {

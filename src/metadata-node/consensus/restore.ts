@@ -4,7 +4,7 @@ import type { TermRun } from '../raft/log-view.ts'
 import type { Restored } from '../raft/options.ts'
 import type { Snapshot } from '../raft/snapshot.ts'
 import { type Configuration, configurationOf } from '../raft/voters.ts'
-import { BEGIN_ANEW, DamagedLog, type Log } from '../raft-log/raft-log.ts'
+import { DamagedLog, type Log, START_OVER } from '../raft-log/raft-log.ts'
 import type { SnapshotStore, StoredSnapshot } from '../raft-log/snapshot-store.ts'
 import { decodeEntry, decodeHardState } from './entry-codec.ts'
 import { snapshotOf } from './snapshot-head.ts'
@@ -21,7 +21,7 @@ const READ_BYTES = 1024 * 1024
  * | no snapshot, a log from entry 1 on | the log is replayed |
  * | snapshots, and the log goes on behind the newest | the state of the newest; the log from the older one on |
  * | the newest is damaged, the log reaches back to the one before | the damage is reported; the node starts from the one before |
- * | the newest was received, and the log ends before it or has another entry there | an install was cut short: the log begins anew |
+ * | the newest was received, and the log ends before it or has another entry there | an install was cut short: the log begins again |
  * | the newest was taken here, and the log ends before it | refused: the end of the log is missing |
  * | a snapshot, but no term and vote beside it | refused: the log is missing |
  * | the log begins behind what the snapshots cover | refused: entries are missing |
@@ -43,7 +43,7 @@ export async function restore(
   if (hardState.commit > Math.max(log.lastIndex, newest?.id.index ?? 0)) {
     throw new DamagedLog(
       `the Raft log ends with entry ${log.lastIndex}, but entry ${hardState.commit} was committed: its end is missing. ` +
-        BEGIN_ANEW,
+        START_OVER,
     )
   }
 
@@ -119,7 +119,7 @@ async function continueBehind(log: Log, store: SnapshotStore, { id }: Snapshot):
   if (!received) {
     throw new DamagedLog(
       `this node made a snapshot of entry ${id.index} of term ${id.term}, but its log ends with entry ${log.lastIndex}` +
-        `${reaches ? ', and has another entry there' : ''}: its end is missing. ${BEGIN_ANEW}`,
+        `${reaches ? ', and has another entry there' : ''}: its end is missing. ${START_OVER}`,
     )
   }
 
@@ -133,14 +133,14 @@ function termAt(log: Log, index: number): number {
 function withoutLog(damaged: readonly string[]): DamagedLog {
   const which = damaged.length > 0 ? ` (${damaged.join('; ')})` : ''
   return new DamagedLog(
-    `there are snapshots${which}, but no log: the term and the vote of this node are lost. ` + BEGIN_ANEW,
+    `there are snapshots${which}, but no log: the term and the vote of this node are lost. ` + START_OVER,
   )
 }
 
 function missing(log: Log, damaged: readonly string[]): DamagedLog {
   const why = damaged.length > 0 ? ` (${damaged.join('; ')})` : ''
   return new DamagedLog(
-    `the Raft log begins with entry ${log.firstIndex}, and no sound snapshot covers what was before${why}. ${BEGIN_ANEW}`,
+    `the Raft log begins with entry ${log.firstIndex}, and no sound snapshot covers what was before${why}. ${START_OVER}`,
   )
 }
 

@@ -75,7 +75,7 @@ export class SnapshotReads {
     this.#waiting = [...this.#waiting, request]
   }
 
-  /** Called when a new snapshot was made: followers that wait begin anew with it. */
+  /** Called when a new snapshot was made: followers that wait begin again with it. */
   renewed(): void {
     const waiting = this.#waiting
     this.#waiting = []

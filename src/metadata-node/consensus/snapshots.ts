@@ -173,7 +173,7 @@ export class Snapshots {
       checked = await this.#check(id)
     } catch (error) {
       if (this.#stopped) return
-      // The file was damaged on the way, or a crash of this node lost half of it: it is fetched anew.
+      // The file was damaged on the way, or a crash of this node lost half of it: it is fetched again.
       this.#unusable(`the snapshot of node ${part.from} is not usable: ${messageOf(error)}`)
       store.discard(id)
       return step({ type: 'snapshotStored', part, offset: 0 })

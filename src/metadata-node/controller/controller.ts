@@ -79,7 +79,7 @@ export type Duties = {
 }
 
 /**
- * Entry point of this room: the work of the metadata node while it is the controller. Every decision reads the image and
+ * Entry point of this module: the work of the metadata node while it is the controller. Every decision reads the image and
  * becomes one command; nothing but applying that command writes the image.
  */
 export class Controller {

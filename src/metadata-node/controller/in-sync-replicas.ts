@@ -165,9 +165,9 @@ export class InSyncReplicas {
       return refused('LEADER_NOT_AVAILABLE', `partition ${topic}-${partition.id} has no leader to take it in`)
     if (partition.leader !== nodeId || leaderEpoch === undefined || partitionEpoch === undefined)
       return this.#leaveTo(partition.leader, partition, report)
-    const registeredAnew = newerThan(image.broker(brokerId), metadataVersion)
-    if (registeredAnew !== null)
-      return refused('INELIGIBLE_REPLICA', `partition ${topic}-${partition.id}: ${registeredAnew}`)
+    const registeredAgain = newerThan(image.broker(brokerId), metadataVersion)
+    if (registeredAgain !== null)
+      return refused('INELIGIBLE_REPLICA', `partition ${topic}-${partition.id}: ${registeredAgain}`)
 
     const members = [...membersOf(partition.replicas, partition.isr), brokerId]
     const newIsr = members.map(id => ({ brokerId: id, brokerEpoch: image.broker(id)?.brokerEpoch ?? 0 }))

@@ -1,4 +1,4 @@
-import type { Stranger } from '../../shared/base/strangers.ts'
+import type { ForeignNode } from '../../shared/base/foreign-nodes.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
 import type { ControllerEvents } from './events.ts'
@@ -14,7 +14,7 @@ export type MetadataReport = {
   readonly controllerVersion: number
   /** Null: there is nothing to compare with. */
   readonly agrees: boolean | null
-  readonly strangers: readonly Stranger[]
+  readonly strangers: readonly ForeignNode[]
 }
 
 /**
@@ -42,7 +42,7 @@ export class MetadataReports {
     nodeId: number,
     version: number,
     stateHash: string | null,
-    strangers: readonly Stranger[] = [],
+    strangers: readonly ForeignNode[] = [],
   ): MetadataReport {
     const before = this.#reports.get(nodeId)
     const agrees = stateHash === null ? null : this.#metadata.hashes.agrees(version, stateHash)

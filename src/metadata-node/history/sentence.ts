@@ -182,7 +182,7 @@ function diskText(command: Of<'RegisterBrokerCommand'>, { image }: Done): string
     : ', with the disk that was missing'
 }
 
-/** Says what a process changed in its registration, if it only changed data and kept its epoch. Null: it registered anew. */
+/** Says what a process changed in its registration, if it only changed data and kept its epoch. Null: it registered again. */
 function amendmentText(after: Of<'RegisterBrokerCommand'>, { image, changes }: Done): string | null {
   const before = image.broker(after.brokerId)
   const isAmended = changes.some(

@@ -43,7 +43,7 @@ export function nextBatch(source: MirrorSource, from: Position, recoveryEpoch: n
     : pinnedBatch(source.image, recoveryEpoch, changes, history)
 }
 
-/** Returns a batch that writes the whole image anew. Rows of the history stay, unless nothing in the tables can be relied on. */
+/** Returns a batch that writes the whole image again. Rows of the history stay, unless nothing in the tables can be relied on. */
 function wholeBatch({ image, ring }: MirrorSource, from: Position, recoveryEpoch: number): Batch {
   const known = from.recoveryEpoch === recoveryEpoch ? from.version : 0
   const begin = Math.max(known, ring.from)

@@ -5,7 +5,7 @@ import type { MirrorIdentity } from './store.ts'
 const STOP_MS = 1_000
 
 /**
- * Entry point of this room: a copy of the metadata in the tables of a database, for users who want to query it. While this
+ * Entry point of this module: a copy of the metadata in the tables of a database, for users who want to query it. While this
  * node is the controller, the copy follows the image: in order, and each version once. It never holds up a commit. The
  * system writes the copy, and never reads it.
  */

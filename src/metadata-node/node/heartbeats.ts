@@ -1,5 +1,5 @@
 import { callNode } from 'dmq-wire/rest/client/call'
-import type { Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import { type ClusterKey, proverOf } from '../../shared/io/cluster-key.ts'
 import type { HttpSender } from '../../shared/io/http-client.ts'
@@ -16,7 +16,7 @@ type Parts = {
   readonly clock: Clock
   readonly key: ClusterKey
   readonly http: HttpSender
-  readonly strangers: Pick<Strangers, 'recent'>
+  readonly strangers: Pick<ForeignNodes, 'recent'>
   readonly leadership: () => Leadership
   readonly urlOf: (nodeId: number) => string | undefined
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { messageOf } from 'dmq-wire/base/errors'
-import type { Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
@@ -146,7 +146,7 @@ export class MetadataNode {
   }
 
   /** Returns the check that a stream of another node must pass. */
-  newAdmission(strangers: Strangers): PeerAdmission {
+  newAdmission(strangers: ForeignNodes): PeerAdmission {
     return new PeerAdmission(this.#network, this.#peers, strangers)
   }
 

@@ -1,5 +1,5 @@
 import { callNode } from 'dmq-wire/rest/client/call'
-import type { Sender } from '../../shared/base/strangers.ts'
+import type { Sender } from '../../shared/base/foreign-nodes.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { HttpSender } from '../../shared/io/http-client.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'

@@ -54,7 +54,7 @@ export class LocationTable {
     this.#first = Math.min(this.#first, from)
   }
 
-  /** Begins anew: the next record has this index. */
+  /** Begins again: the next record has this index. */
   reset(next: number): void {
     this.#masks.clear()
     this.#count = 0

@@ -1,5 +1,5 @@
 /**
- * Entry point of this room: a durable sequence of numbered records, and beside it one small state of which the newest
+ * Entry point of this module: a durable sequence of numbered records, and beside it one small state of which the newest
  * version counts. The log knows neither terms nor offsets: it keeps bytes, and tells whether they are the same bytes.
  *
  * It reports and reads only durable data: a truncation or append under way does not show before its promise resolves.
@@ -49,7 +49,7 @@ export class DamagedLog extends Error {
  * Advice for an operator whose log cannot be used. An older copy of the folder is no remedy: it lacks votes that the node has given
  * since, and entries that it has acknowledged. With such a copy the quorum can lose what it acknowledged.
  */
-export const BEGIN_ANEW =
+export const START_OVER =
   'Do not put back an older copy, nor delete parts of it. While a majority of the metadata nodes runs, the cluster goes on without this ' +
   'node: remove it (dmq quorum remove), empty its data directory, and add it again (dmq quorum add). Where there is no majority, see ' +
   '"A lost majority" in docs/operating/metadata-recovery.md.'

@@ -9,7 +9,7 @@ import {
   headerSectorBytes,
 } from './frame.ts'
 import { LocationTable } from './location-table.ts'
-import { BEGIN_ANEW, DamagedLog } from './raft-log.ts'
+import { DamagedLog, START_OVER } from './raft-log.ts'
 import {
   decodeSegmentHeader,
   FORMAT_VERSION,
@@ -154,7 +154,7 @@ function readFrames(cursor: Cursor, segment: Segment, bytes: Buffer): number {
     const frame = decodeFrame(bytes, segment.end, cursor.chain, cursor.nextBatch)
     if (frame === null) return last
 
-    // A batch that was begun and not finished was never acknowledged: the next one begins anew.
+    // A batch that was begun and not finished was never acknowledged: the next one begins again.
     if (frame.first) cursor.parts = []
     cursor.parts.push({ segment, position: segment.end, frame })
     if (frame.last) takeBatch(cursor)
@@ -264,7 +264,7 @@ function isZero(bytes: Buffer, from: number): boolean {
   return true
 }
 
-const REMEDY = `The Raft log is refused, because the lost part may hold votes or acknowledged entries. ${BEGIN_ANEW}`
+const REMEDY = `The Raft log is refused, because the lost part may hold votes or acknowledged entries. ${START_OVER}`
 
 function refuse(cursor: Cursor, path: string, offset: number, what: string): never {
   throw new DamagedLog(

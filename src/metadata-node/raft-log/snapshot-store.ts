@@ -202,7 +202,7 @@ export class SnapshotStore {
     yield* readPieces(file, path)
   }
 
-  /** Removes a received snapshot that differs from the one that was sent: it is fetched anew. */
+  /** Removes a received snapshot that differs from the one that was sent: it is fetched again. */
   discard(name: SnapshotName): void {
     const { path } = this.#receiving(name)
     this.#closeIncoming()

@@ -28,7 +28,7 @@ export class CampaignTimer {
   }
 
   /**
-   * Returns the time of the next campaign. It is drawn anew at every change of role or term, so that nodes that collided
+   * Returns the time of the next campaign. It is drawn again at every change of role or term, so that nodes that collided
    * once do not collide for ever. Once the leader is known to be gone, a pre-vote is repeated soon, for it costs nothing; a
    * real vote needs time to reach the disks.
    */

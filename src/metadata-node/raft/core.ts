@@ -274,7 +274,7 @@ export class Core {
     this.#issuedLast = from - 1
   }
 
-  /** Discards the log and begins it anew after a snapshot of another node, which does not continue the old entries. */
+  /** Discards the log and begins it again after a snapshot of another node, which does not continue the old entries. */
   reset({ id, configuration }: Snapshot): void {
     assert(id.index > this.commit, 'only what is not committed is thrown away')
     this.log.reset(id)

@@ -110,7 +110,7 @@ export class LogView {
     while (this.#runs.length > 0 && this.#runs.at(-1)!.first > this.#last) this.#runs.pop()
   }
 
-  /** Forgets everything: the log begins anew after `base`. */
+  /** Forgets everything: the log begins again after `base`. */
   reset(base: EntryId): void {
     this.#base = { index: base.index, term: base.term }
     this.#runs = []

@@ -165,7 +165,7 @@ function otherDisks({ configuration }: Core, { id, uuid }: Voter): Voter[] {
   return membersOf(configuration).filter(member => member.id === id && member.uuid !== uuid)
 }
 
-/** A new leader begins to count the silence anew. */
+/** A new leader begins to count the silence again. */
 function isLost(core: Core, { id, uuid }: Voter): boolean {
   const progress = core.leader().progress.of(id, uuid)
   return progress !== undefined && core.now - progress.seenAt >= core.options.autoJoin!.replaceDelayMs

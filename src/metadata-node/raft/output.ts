@@ -3,12 +3,12 @@ import type { Asker, Envelope, InstallSnapshot } from './message.ts'
 import type { Snapshot, SnapshotId } from './snapshot.ts'
 
 /**
- * One step of the ordered sequence of writes, durable as one: start anew after a snapshot, truncate, append, save the
+ * One step of the ordered sequence of writes, durable as one: start again after a snapshot, truncate, append, save the
  * hard state.
  */
 export type Persist = {
   readonly write: number
-  /** The log is discarded and begins anew after this index; null: it is kept. */
+  /** The log is discarded and begins again after this index; null: it is kept. */
   readonly resetTo: Index | null
   readonly truncateFrom: Index | null
   readonly entries: readonly Entry[]

@@ -70,7 +70,7 @@ import { giveUpTransfer, receiveTimeoutNow, transfer } from './transfer.ts'
 import type { Configuration } from './voters.ts'
 
 /**
- * Entry point of this room: one Raft node as a state machine without clock, disk or network. Events go in by {@link step};
+ * Entry point of this module: one Raft node as a state machine without clock, disk or network. Events go in by {@link step};
  * work for the driver comes out by {@link takeOutput}.
  *
  * The driver's duties, in this order for every output:

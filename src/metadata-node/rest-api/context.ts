@@ -6,7 +6,7 @@ import type { NodeReport } from '../../shared/protocol/rest/security-schemas.ts'
 import { type Call, endpointsOf } from '../../shared/rest/endpoint.ts'
 import type { Guard } from '../../shared/rest/rights/key-proof.ts'
 import type { BrokerLinks } from '../controller/brokers/broker-links.ts'
-import type { Lookout } from '../insight/overview/lookout.ts'
+import type { ClusterMonitor } from '../insight/overview/cluster-monitor.ts'
 import type { NodeParts } from '../insight/overview/node-parts.ts'
 import type { SingleSignOn } from './security/single-sign-on.ts'
 
@@ -29,8 +29,8 @@ export type Context = NodeParts &
 
 export const metadataEndpoint = endpointsOf<Context>()
 
-export type LookoutContext = Context & { readonly lookout: Lookout }
-export const lookoutEndpoint = endpointsOf<LookoutContext>()
+export type MonitorContext = Context & { readonly monitor: ClusterMonitor }
+export const monitorEndpoint = endpointsOf<MonitorContext>()
 
 /** Waits until this node is as fresh as the reader asked. Throws VERSION_TIMEOUT and NO_CONTROLLER. */
 export async function awaitFreshness(

@@ -51,7 +51,7 @@ import { handleDescribeCluster, handleSummarizeCluster } from './cluster/cluster
 import { handleChangeConfigs, handleListConfigs } from './cluster/configs.ts'
 import { handleDescribeController, handleListMetadataProcesses } from './cluster/controller.ts'
 import { handleDescribeFeatures, handleUpdateFeatures } from './cluster/features.ts'
-import type { Context, LookoutContext } from './context.ts'
+import type { Context, MonitorContext } from './context.ts'
 import { forwardWrites } from './forward.ts'
 import { handleElectLeaders } from './moves/elections.ts'
 import { handleDescribeThrottle, handleSetThrottle } from './moves/move-throttle.ts'
@@ -321,7 +321,7 @@ export type MetadataApiOptions = Pick<
 
 /** The REST API of a metadata node: one file per endpoint, all of them listed here. */
 export async function metadataApi(
-  context: LookoutContext,
+  context: MonitorContext,
   options: MetadataApiOptions,
 ): Promise<FastifyInstance> {
   const { readiness, whyNoVoter, scrape, consoleFiles, ...common } = options

@@ -48,7 +48,7 @@ export function cert(program: Command): void {
       '--services <file>',
       'instead of hosts: a folder for each node of this services.json, without the cluster key',
     )
-    .option('--also <hosts>', 'further names at which clients reach the nodes, with commas', hostsIn)
+    .option('--also <hosts>', 'further names at which clients reach the nodes, with commas', parseHosts)
     .option('--together', 'one certificate for all, as for one Secret of Kubernetes')
     .action(async (hosts: string[], flags: CreateFlags, self: Command) => {
       if ((hosts.length === 0) === (flags.services === undefined))
@@ -59,7 +59,7 @@ export function cert(program: Command): void {
         flags,
         'Copy the files of each folder to its machine, into the folder that --tls-dir names there.',
         async folder => {
-          for (const holder of holdersOf(hosts.flatMap(hostsIn), flags))
+          for (const holder of holdersOf(hosts.flatMap(parseHosts), flags))
             await folder.addNodes(holder, flags.days, flags.services === undefined)
         },
       )
@@ -158,7 +158,7 @@ function holdersOf(
     : each
 }
 
-function hostsIn(text: string): string[] {
+function parseHosts(text: string): string[] {
   const hosts = text.split(/[\s,]+/).filter(host => host !== '')
   for (const host of hosts) {
     const fault = hostFault(host) ?? (/^(\*\.)?[\w:[][\w.:\]-]*$/.test(host) ? null : 'is not a host')

@@ -10,7 +10,7 @@ import type { NodeName } from 'dmq-wire/security/caller'
 import { USER } from 'dmq-wire/security/caller'
 import { readKeyText } from '../../shared/io/cluster-key-file.ts'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
-import { altNamesIn, commonNameIn, nodeUri } from '../../shared/security/certificate-names.ts'
+import { nodeUri, parseAltNames, parseCommonName } from '../../shared/security/certificate-names.ts'
 import { userNameFault } from '../../shared/security/user.ts'
 import { makeIgnoredFolder } from '../git-ignore.ts'
 import { holderFolder } from './holder-folder.ts'
@@ -84,19 +84,19 @@ export class CertificateFolder {
   }
 
   /**
-   * Issues every certificate anew, with the same names. The key stays, so that only one file changes for a running node. But a
+   * Issues every certificate again, with the same names. The key stays, so that only one file changes for a running node. But a
    * new CA signs new keys: a node shows its certificate to everybody, so a stolen key would be as good as before.
    */
   async renew(days: number, hasNewKeys = false): Promise<void> {
     const { certificate: ca } = this.#issuer()
     for (const { name, certificate } of this.#issued()) {
-      const altNames = altNamesIn(certificate.subjectAltName ?? '').map(({ type, value }) => ({
+      const altNames = parseAltNames(certificate.subjectAltName ?? '').map(({ type, value }) => ({
         type: ALT_TYPES[type]!,
         value,
       }))
       await this.#issue(
         name,
-        { commonName: commonNameIn(certificate.subject) ?? name, altNames },
+        { commonName: parseCommonName(certificate.subject) ?? name, altNames },
         days,
         hasNewKeys || !certificate.verify(ca.publicKey),
       )
@@ -129,10 +129,10 @@ export class CertificateFolder {
     return this.#issued().map(({ name, certificate }) => ({
       folder: join(this.#path, name),
       names: certificate.subjectAltName
-        ? altNamesIn(certificate.subjectAltName).map(({ value }) => value)
-        : [`${USER}${commonNameIn(certificate.subject)}`],
+        ? parseAltNames(certificate.subjectAltName).map(({ value }) => value)
+        : [`${USER}${parseCommonName(certificate.subject)}`],
       expiresAt: certificate.validToDate.getTime(),
-      issuer: commonNameIn(certificate.issuer) ?? '',
+      issuer: parseCommonName(certificate.issuer) ?? '',
     }))
   }
 

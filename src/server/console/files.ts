@@ -15,7 +15,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 
-/** Keeps the console in memory from its first request on. A node that runs from the sources bundles it anew for each load of the page, so that edits show. */
+/** Keeps the console in memory from its first request on. A node that runs from the sources bundles it again for each load of the page, so that edits show. */
 export function consoleFiles(): PageFiles {
   let loaded: Promise<Map<string, PageFile>> | null = null
   return async name => {

@@ -64,7 +64,7 @@ export function ownKeyFile(folder: string): string {
 
 function servicesOf({ voters, id, host }: Place, slots: readonly StorageSlot[], ports: RestPorts): object {
   const isAlone = voters.length === 0
-  // A container that is made anew has another name. So the Raft log of a lone server does not have it.
+  // A container that is made again has another name. So the Raft log of a lone server does not have it.
   const metadata = (isAlone ? ['localhost'] : voters).map((host, i) => ({
     id: i + 1,
     host,

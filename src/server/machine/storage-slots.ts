@@ -41,7 +41,9 @@ export function storageSlots(
       slot(i, dataDir, i === 0 ? 'storage' : `storage-${i + 1}`),
     )
 
-  const slots = disksIn(storageDirs).flatMap((disk, i) => (disk === null ? [] : [slot(i, disk, 'storage')]))
+  const slots = parseDisks(storageDirs).flatMap((disk, i) =>
+    disk === null ? [] : [slot(i, disk, 'storage')],
+  )
   if (storageNodes !== undefined && storageNodes !== slots.length)
     throw new FatalError(
       `--storage-nodes is ${storageNodes}, and --storage-dirs names ${counted(slots.length, 'directory', 'directories')}. Each gets one node: leave --storage-nodes out`,
@@ -49,7 +51,7 @@ export function storageSlots(
   return slots
 }
 
-function disksIn(text: string): (string | null)[] {
+function parseDisks(text: string): (string | null)[] {
   const names = text.split(',').map(name => name.trim())
   if (names.includes('') || names.every(name => name === GAP))
     throw new FatalError(

@@ -28,7 +28,7 @@ export class BrokerSessions {
     this.#parts = parts
   }
 
-  /** Ends all sessions when the controller changes. A session is with the controller of one term; with the next one it is opened anew. */
+  /** Ends all sessions when the controller changes. A session is with the controller of one term; with the next one it is opened again. */
   leadershipChanged({ ready, term }: Leadership): void {
     const now = ready ? term : null
     if (this.#term !== null && this.#term !== now)

@@ -8,13 +8,13 @@ import { PROTOCOL } from '../../metadata-node/consensus/message-codec.ts'
 import { BrokerLinks } from '../../metadata-node/controller/brokers/broker-links.ts'
 import { RecoveredPartitions } from '../../metadata-node/controller/brokers/recovered-partitions.ts'
 import { Controller, type ControllerOptions } from '../../metadata-node/controller/controller.ts'
-import { Lookout } from '../../metadata-node/insight/overview/lookout.ts'
+import { ClusterMonitor } from '../../metadata-node/insight/overview/cluster-monitor.ts'
 import { MetadataHeartbeats } from '../../metadata-node/node/heartbeats.ts'
 import { MetadataNode } from '../../metadata-node/node/metadata-node.ts'
 import { RecordHolders } from '../../metadata-node/node/record-holders.ts'
 import { membersOf } from '../../metadata-node/raft/voters.ts'
 import { checkStorageSender } from '../../metadata-node/rest-api/check-sender.ts'
-import type { Context, LookoutContext } from '../../metadata-node/rest-api/context.ts'
+import type { Context, MonitorContext } from '../../metadata-node/rest-api/context.ts'
 import { metadataApi, metadataSessionApi } from '../../metadata-node/rest-api/metadata-api.ts'
 import { OldQueueMigration } from '../../metadata-node/rest-api/queues/old-queues.ts'
 import { RequestMeasures } from '../../shared/http/request-measures.ts'
@@ -31,6 +31,7 @@ import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
 import { admitsStream } from '../../shared/rest/rights/callers.ts'
 import { watchClosings } from '../closed-connections.ts'
 import { consoleFiles } from '../console/files.ts'
+import { foreignNodeMetrics, loggedForeignNodes } from '../foreign-nodes.ts'
 import { front } from '../front.ts'
 import { CATCH_UP_MS, groupRoleWatch } from '../group-role-watch.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
@@ -52,7 +53,6 @@ import { singleSignOnOf } from '../security/issuer-options.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
 import { SavedAuditEvents } from '../security/saved-audit-events.ts'
-import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import { FoundingWatch } from './founding.ts'
@@ -145,7 +145,7 @@ export async function startMetadataServer(
 
   // Endpoints that others reach.
   const addresses = new MetadataAddresses(services.metadata, node)
-  const strangers = loggedStrangers(log, clock, () => void heartbeats.beat().catch(() => {}))
+  const strangers = loggedForeignNodes(log, clock, () => void heartbeats.beat().catch(() => {}))
   const admission = node.newAdmission(strangers)
   const context: Context = {
     ...parts,
@@ -215,17 +215,17 @@ export async function startMetadataServer(
   reviewSecurity()
   if (mirror !== undefined) listeners.push(now => mirror.leadershipChanged(now))
 
-  const lookout = new Lookout(context, services.metadata, error =>
+  const monitor = new ClusterMonitor(context, services.metadata, error =>
     common.onBug(error, { method: 'SURVEY', url: '/figures' }),
   )
-  listeners.push(now => lookout.leadershipChanged(now))
+  listeners.push(now => monitor.leadershipChanged(now))
   const oldQueues = new OldQueueMigration(context, error =>
     common.onBug(error, { method: 'MIGRATE', url: '/queues' }),
   )
   listeners.push(() => oldQueues.look())
   const logRetention = retentionLogger(log, clock)
-  const saveStandings = keepStandings(world.disk, folder, lookout.survey.losses)
-  lookout.survey.onRound = ({ groups }) => {
+  const saveStandings = keepStandings(world.disk, folder, monitor.survey.losses)
+  monitor.survey.onRound = ({ groups }) => {
     saveStandings()
     logRetention(context.controller.dutiesOrNull === null ? [] : groups)
   }
@@ -234,14 +234,14 @@ export async function startMetadataServer(
     consensus,
     freeSpace: node.freeSpace,
     electionTimeoutMs: node.electionTimeoutMs,
-    heldClusterId: options.heldClusterId,
+    storedClusterId: options.storedClusterId,
     recordHolder: () => holders.holder,
     faultOf: id => node.faultOf(id),
   }
   const waitsFor = (): string | null => outsideFault(facts)
   const voter = new VoterSinceStart({ consensus, clock, waitsFor })
 
-  const { app, onClosing } = await apiOf({ ...context, lookout }, common, {
+  const { app, onClosing } = await apiOf({ ...context, monitor }, common, {
     facts,
     voter,
     node,
@@ -287,7 +287,7 @@ export async function startMetadataServer(
     },
     async stop() {
       nodeSecurity.watch.stop()
-      lookout.survey.stop()
+      monitor.survey.stop()
       oldQueues.stop()
       founding.stop()
       holders.stop()
@@ -386,7 +386,7 @@ type ApiParts = {
 
 /** Builds the REST API, with the metrics of the process. */
 async function apiOf(
-  context: LookoutContext,
+  context: MonitorContext,
   common: ReturnType<typeof front>,
   { facts, voter, node, nodeSecurity, leaderships, mirror, log, clock }: ApiParts,
 ): Promise<{ app: FastifyInstance; onClosing: OnClosing }> {
@@ -396,13 +396,13 @@ async function apiOf(
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
   const surveyed = scrape.once(() =>
-    controller.dutiesOrNull === null ? null : context.lookout.survey.peek(),
+    controller.dutiesOrNull === null ? null : context.monitor.survey.peek(),
   )
   queueMetrics(scrape, () => surveyed()?.queues ?? [])
   groupLagMetrics(scrape, () => surveyed()?.groups ?? [])
-  serverMetrics(scrape, context.lookout)
+  serverMetrics(scrape, context.monitor)
   securityMetrics(scrape, nodeSecurity)
-  strangerMetrics(scrape, context.strangers)
+  foreignNodeMetrics(scrape, context.strangers)
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
   const onClosing = watchClosings(log, clock, scrape)
   return {

@@ -15,7 +15,7 @@ export function keepStandings(disk: Disk, folder: string, losses: GroupLosses): 
     if (disk.exists(path)) saved = disk.readFile(path).toString()
     losses.remember(JSON.parse(saved))
   } catch {
-    // The next round writes it anew.
+    // The next round writes it again.
   }
   return () => {
     const text = JSON.stringify(losses.readUpTo)

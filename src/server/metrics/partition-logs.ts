@@ -8,7 +8,7 @@ type Watched = Pick<Broker, 'replicas' | 'clusterView' | 'keptLogs' | 'writeFaul
 type OfPartition = {
   readonly name: string
   readonly help: string
-  readonly read: (held: LocalPartition) => number | null
+  readonly read: (hosted: LocalPartition) => number | null
 }
 
 const OF_PARTITIONS: readonly OfPartition[] = [
@@ -30,8 +30,8 @@ const OF_PARTITIONS: readonly OfPartition[] = [
   {
     name: 'dmq_partition_last_record_timestamp_seconds',
     help: 'Time of the newest records of a partition that this node leads, as their producer gave it.',
-    read: held => {
-      const time = held.newestTime
+    read: hosted => {
+      const time = hosted.newestTime
       return time === null ? null : time / 1_000
     },
   },
@@ -42,8 +42,8 @@ export function partitionLogMetrics(exposition: Exposition, broker: Watched): vo
   const led = exposition.once(() => ledPartitions(broker))
   for (const { name, help, read } of OF_PARTITIONS)
     exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
-      for (const { labels, held } of led()) {
-        const value = read(held)
+      for (const { labels, hosted } of led()) {
+        const value = read(hosted)
         if (value !== null) tell(value, labels)
       }
     })
@@ -54,10 +54,10 @@ export function partitionLogMetrics(exposition: Exposition, broker: Watched): vo
 function ledPartitions({
   clusterView: { image },
   replicas,
-}: Watched): { labels: Labels; held: LocalPartition }[] {
-  return [...replicas].flatMap(held => {
-    const topic = held.isLeader ? image.topicById(held.topicId)?.name : undefined
-    return topic === undefined ? [] : [{ labels: { topic, partition: held.id }, held }]
+}: Watched): { labels: Labels; hosted: LocalPartition }[] {
+  return [...replicas].flatMap(hosted => {
+    const topic = hosted.isLeader ? image.topicById(hosted.topicId)?.name : undefined
+    return topic === undefined ? [] : [{ labels: { topic, partition: hosted.id }, hosted }]
   })
 }
 
@@ -67,7 +67,7 @@ function troubleMetrics(exposition: Exposition, broker: Watched): void {
       name: 'dmq_records_damaged_logs',
       help: 'Partition logs with damaged or missing records that are not repaired yet.',
     },
-    () => [...broker.replicas].filter(held => held.isDamaged).length,
+    () => [...broker.replicas].filter(hosted => hosted.isDamaged).length,
   )
   exposition.gauge(
     {

@@ -2,7 +2,7 @@ import { PHASES } from 'dmq-wire/rest/job-phases'
 import { cancelledIn, isAtLimit, stuckKeyMsOf } from 'dmq-wire/rest/queue-counts'
 import type { QueueRow } from 'dmq-wire/rest/queue-view-schemas'
 import type { Exposition } from '../../shared/base/exposition.ts'
-import type { LedSchedule } from '../../storage-node/jobs/leader/led-schedule.ts'
+import type { LedQueueLog } from '../../storage-node/jobs/leader/led-queue-log.ts'
 import { MARKS } from '../../storage-node/jobs/rules/table/turn.ts'
 import type { Jobs } from '../../storage-node/wiring/jobs.ts'
 
@@ -229,17 +229,17 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
     () => delivery.memory.used,
   )
 
-  const ofEach = (name: string, help: string, figureOf: (led: LedSchedule) => number): void =>
+  const ofEach = (name: string, help: string, figureOf: (led: LedQueueLog) => number): void =>
     exposition[name.endsWith('_total') ? 'counters' : 'gauges']({ name, help, labels: ['topic'] }, tell => {
       for (const led of schedules.all) {
-        const topic = delivery.broker.clusterView.image.topicById(led.schedule.held.topicId)?.name
-        if (topic !== undefined && led.schedule.isLoaded) tell(figureOf(led), { topic })
+        const topic = delivery.broker.clusterView.image.topicById(led.queueLog.hosted.topicId)?.name
+        if (topic !== undefined && led.queueLog.isLoaded) tell(figureOf(led), { topic })
       }
     })
   ofEach(
     'dmq_schedule_jobs',
     'Jobs that wait in a schedule that this node leads.',
-    one => one.schedule.jobs.size,
+    one => one.queueLog.jobs.size,
   )
   ofEach(
     'dmq_schedule_late_seconds',
@@ -252,14 +252,14 @@ export function deliveryMetrics(exposition: Exposition, jobs: Jobs): void {
     ({ rounds }) => rounds.refused.length,
   )
   ofEach('dmq_schedule_taken_ids', 'Ids that unique jobs have reserved for a time.', one =>
-    one.schedule.statuses.table.countMarked('notes', MARKS.reservesId),
+    one.queueLog.statuses.table.countMarked('notes', MARKS.reservesId),
   )
   ofEach(
     'dmq_schedule_duplicates_total',
     'Jobs that were not stored, since their ids were taken.',
     one => one.queue?.duplicates ?? 0,
   )
-  ofEach('dmq_schedule_repeating_jobs', 'Repeating jobs of the schedule.', one => one.schedule.repeats.size)
+  ofEach('dmq_schedule_repeating_jobs', 'Repeating jobs of the schedule.', one => one.queueLog.repeats.size)
   ofEach(
     'dmq_schedule_skipped_runs_total',
     'Runs of repeating jobs that were skipped, since the one before was unfinished.',

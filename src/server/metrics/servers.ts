@@ -1,4 +1,4 @@
-import type { Lookout } from '../../metadata-node/insight/overview/lookout.ts'
+import type { ClusterMonitor } from '../../metadata-node/insight/overview/cluster-monitor.ts'
 import type { Exposition } from '../../shared/base/exposition.ts'
 
 const STATES = ['UP', 'BEHIND', 'DOWN'] as const
@@ -6,9 +6,9 @@ const STATES = ['UP', 'BEHIND', 'DOWN'] as const
 /** Whether the cluster can lose a server. Only the controller knows. */
 export function serverMetrics(
   exposition: Exposition,
-  lookout: Pick<Lookout, 'servers' | 'votersMissing'>,
+  monitor: Pick<ClusterMonitor, 'servers' | 'votersMissing'>,
 ): void {
-  const view = exposition.once(() => lookout.servers())
+  const view = exposition.once(() => monitor.servers())
   exposition.gauges(
     { name: 'dmq_servers', help: 'Servers by their state: UP, BEHIND or DOWN.', labels: ['state'] },
     tell => {
@@ -41,6 +41,6 @@ export function serverMetrics(
       name: 'dmq_raft_voters_missing',
       help: 'Metadata nodes that the quorum has fewer than --voters or services.json name.',
     },
-    () => (view() === null ? null : lookout.votersMissing),
+    () => (view() === null ? null : monitor.votersMissing),
   )
 }

@@ -6,7 +6,7 @@ const OF_PARTITIONS: readonly { name: string; help: string; read: (tier: TieredP
   {
     name: 'dmq_partition_remote_bytes',
     help: 'Bytes in the bucket of a tiered partition that this node leads.',
-    read: ({ held }) => held.tierRow?.bytes ?? 0,
+    read: ({ hosted }) => hosted.tierRow?.bytes ?? 0,
   },
   {
     name: 'dmq_partition_upload_lag_bytes',
@@ -27,8 +27,10 @@ export function tierMetrics(
   for (const { name, help, read } of OF_PARTITIONS)
     exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
       for (const tier of tiers.all) {
-        const topic = tier.held.isLeader ? clusterView.image.topicById(tier.held.topicId)?.name : undefined
-        if (topic !== undefined) tell(read(tier), { topic, partition: tier.held.id })
+        const topic = tier.hosted.isLeader
+          ? clusterView.image.topicById(tier.hosted.topicId)?.name
+          : undefined
+        if (topic !== undefined) tell(read(tier), { topic, partition: tier.hosted.id })
       }
     })
   exposition.gauge(

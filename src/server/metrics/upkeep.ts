@@ -18,14 +18,14 @@ export function upkeepMetrics(exposition: Exposition, { broker, records, health 
       name: 'dmq_compaction_backlog_bytes',
       help: 'Bytes in closed segments of compacted topics that were never compacted.',
     },
-    () => [...broker.replicas].reduce((sum, held) => sum + compactor.backlogOf(held), 0),
+    () => [...broker.replicas].reduce((sum, hosted) => sum + compactor.backlogOf(hosted), 0),
   )
   exposition.gauge(
     {
       name: 'dmq_compaction_delayed_logs',
       help: 'Partition logs that keep records which compaction is due to remove.',
     },
-    () => [...broker.replicas].filter(held => compactor.delayOf(held) !== null).length,
+    () => [...broker.replicas].filter(hosted => compactor.delayOf(hosted) !== null).length,
   )
   exposition.counter(
     { name: 'dmq_compaction_failures_total', help: 'Compactions that could not go on.' },

@@ -244,7 +244,7 @@ type Beginning = {
  * Begins the cluster with a snapshot that names this node as the only voter. It takes the place of the log: a node that is added later must never
  * see the configurations from before the recovery, because it would take itself for one of those that are shut out.
  *
- * The term comes first, with the vote for itself. If the process ends before the snapshot is there, the recovery begins anew; if it ends after that,
+ * The term comes first, with the vote for itself. If the process ends before the snapshot is there, the recovery begins again; if it ends after that,
  * the next start of the node removes the log. Returns the recovery epoch.
  */
 async function begin({

@@ -27,7 +27,7 @@ export function keysText({ count }: ClusterKey): string {
   return counted(count, 'cluster key')
 }
 
-/** Handles SIGHUP at a running node: reads the key anew, and keeps the old one if that fails. */
+/** Handles SIGHUP at a running node: reads the key again, and keeps the old one if that fails. */
 export function reloadClusterKey(
   key: ClusterKey,
   { clusterKeyFile, clusterKey }: Pick<Options, 'clusterKeyFile' | 'clusterKey'>,

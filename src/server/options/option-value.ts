@@ -1,5 +1,5 @@
 import { FatalError } from 'dmq-wire/base/errors'
-import { amountIn, measureOf, unitsText } from 'dmq-wire/base/units'
+import { measureOf, parseAmount, unitsText } from 'dmq-wire/base/units'
 import type { OptionSpec } from './options.ts'
 
 /** A value as it was given. `line`: in a file. `source`: how it is written there, where YAML has made a number or a boolean of it. */
@@ -36,7 +36,7 @@ export function checkedOption(spec: OptionSpec, given: Given, warn: (text: strin
 
   if (type === 'integer') {
     const measure = measureOf(key)
-    const number = typeof value === 'string' ? Number(amountIn(value, measure) ?? Number.NaN) : value
+    const number = typeof value === 'string' ? Number(parseAmount(value, measure) ?? Number.NaN) : value
     if (typeof number === 'number' && Number.isInteger(number) && number >= min && number <= max)
       return number
     const units =

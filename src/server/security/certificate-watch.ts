@@ -9,7 +9,7 @@ const DAY_MS = 24 * 3_600_000
 /** From this time before a certificate expires, the node warns. */
 export const EXPIRES_SOON_MS = 30 * DAY_MS
 
-/** Reads the files of certificates anew when they change, and says when one is about to expire. */
+/** Reads the files of certificates again when they change, and says when one is about to expire. */
 export class CertificateWatch {
   readonly #all = new Map<string, Certificates>()
   readonly #clock: Clock

@@ -5,7 +5,7 @@ import { plainHost } from 'dmq-wire/base/node-address'
 import type { SingleSignOn } from '../../metadata-node/rest-api/security/single-sign-on.ts'
 import { isLoopback } from '../../shared/io/ip-address.ts'
 import type { VerifyBearer } from '../../shared/security/authenticator.ts'
-import { groupRolesIn } from '../../shared/security/group-roles.ts'
+import { parseGroupRoles } from '../../shared/security/group-roles.ts'
 import {
   type ClaimRules,
   type Claims,
@@ -25,7 +25,7 @@ function claimRulesOf({ oauthSubjectClaim, oauthGroupsClaim, oauthGroupRoles }: 
     return {
       userClaim: oauthSubjectClaim!,
       groupsClaim: oauthGroupsClaim!,
-      groupRoles: groupRolesIn(oauthGroupRoles ?? ''),
+      groupRoles: parseGroupRoles(oauthGroupRoles ?? ''),
     }
   } catch (error) {
     throw new FatalError(`${OPTIONS.oauthGroupRoles.key}: ${lineOf(error)}`)
@@ -100,7 +100,7 @@ export async function singleSignOnOf(options: Options): Promise<SingleSignOn | n
 
   const ofTokens = claimRulesOf(options)
   const rules = { ...ofTokens, userClaim: oidcUserClaim ?? ofTokens.userClaim }
-  const domains = oidcAllowedDomains === null ? null : domainsIn(oidcAllowedDomains)
+  const domains = oidcAllowedDomains === null ? null : parseDomains(oidcAllowedDomains)
   const needed = [
     rules.userClaim,
     ...(rules.groupRoles.size > 0 ? [rules.groupsClaim] : []),
@@ -117,7 +117,7 @@ export async function singleSignOnOf(options: Options): Promise<SingleSignOn | n
   return { provider, rules, requiresRole, domains }
 }
 
-function domainsIn(text: string): string[] {
+function parseDomains(text: string): string[] {
   const domains = text
     .toLowerCase()
     .split(/[\s,]+/)

@@ -18,17 +18,17 @@ import type { CertificateView } from '../../shared/protocol/rest/security-schema
 import type { AuditLine } from '../../shared/security/audit.ts'
 import type { PrincipalMapper } from '../../shared/security/certificate-names.ts'
 import {
-  commonNameIn,
   namesNode,
   nodesIn,
   nodeUri,
+  parseCommonName,
   principalMapper,
 } from '../../shared/security/certificate-names.ts'
 import { modeText } from '../../shared/security/mode.ts'
 import { claimsOf, type ProcessClaim } from '../../shared/security/node-claim.ts'
 import { Security } from '../../shared/security/security.ts'
 import type { SecurityTable } from '../../shared/security/security-table.ts'
-import { trustedProxiesIn } from '../../shared/security/trusted-proxies.ts'
+import { parseTrustedProxies } from '../../shared/security/trusted-proxies.ts'
 import type { Log } from '../log/logger.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import type { Options } from '../options/options.ts'
@@ -162,7 +162,7 @@ export class NodeSecurity {
   get certificate(): CertificateView | null {
     if (this.certificates === null) return null
     const { own, expiresAt, anchors } = this.certificates.current
-    const nameOf = (subject = ''): string => commonNameIn(subject) ?? subject.replaceAll('\n', ',')
+    const nameOf = (subject = ''): string => parseCommonName(subject) ?? subject.replaceAll('\n', ',')
     return { expiresAt, issuer: nameOf(own.issuer), trusted: anchors.map(({ subject }) => nameOf(subject)) }
   }
 
@@ -204,7 +204,7 @@ function mapperOf({ principalMappingRules }: Options): PrincipalMapper {
 
 function trustedProxiesOf({ trustedProxies }: Options): string[] {
   try {
-    return trustedProxiesIn(trustedProxies ?? '')
+    return parseTrustedProxies(trustedProxies ?? '')
   } catch (error) {
     throw new FatalError(`server.trusted-proxies: ${lineOf(error)}`)
   }

@@ -33,7 +33,7 @@ export async function listenForRest(
       clientAuth: 'requested',
       takesPlain: true,
       onClosing,
-      hasRoom: () => open < openMax,
+      hasCapacity: () => open < openMax,
       timeoutFactor: options.timeoutFactor ?? 1,
     },
     socket => {

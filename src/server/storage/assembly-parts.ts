@@ -1,6 +1,6 @@
 // What a storage node is assembled from. The server, `dmq/testing` and the simulator differ only in these.
 
-import type { Sender, Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes, Sender } from '../../shared/base/foreign-nodes.ts'
 import type { ObjectStore } from '../../shared/io/bucket.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { OnClosing } from '../../shared/io/closing.ts'
@@ -89,7 +89,7 @@ export type AssemblyEvents = Pick<JobsParts, 'onLetterFault' | 'onEviction'> &
     readonly node: BrokerEvents
     readonly records: BrokerParts['events']
     readonly tiers: TierOptions['events']
-    readonly strangers: Strangers
+    readonly strangers: ForeignNodes
     /** Gets the lines about free space. */
     readonly log: Log
     readonly onClosing: OnClosing

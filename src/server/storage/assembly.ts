@@ -1,11 +1,11 @@
-// The one place where the rooms of a storage node are put together.
+// The one place where the modules of a storage node are put together.
 
 import { resolve } from 'node:path'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import { Broker } from '../../storage-node/broker/broker.ts'
-import { LedFigures } from '../../storage-node/broker/led-figures.ts'
+import { LeaderFigures } from '../../storage-node/broker/leader-figures.ts'
 import { DeletedLogs } from '../../storage-node/broker/restores/deleted-logs.ts'
 import { RollbackNote } from '../../storage-node/broker/restores/rollback-note.ts'
 import { type Coordinators, startCoordinators } from '../../storage-node/coordinators/coordinators.ts'
@@ -37,11 +37,11 @@ export type AssemblyParts = {
   readonly events: AssemblyEvents
 }
 
-/** What the process around a node adds to it. `changed` is called before the rooms hear of new metadata. */
+/** What the process around a node adds to it. `changed` is called before the modules hear of new metadata. */
 export type ProcessHooks = Required<Pick<StorageNodeHooks, 'listeners'>> &
   Pick<StorageNodeHooks, 'changed' | 'health'>
 
-/** Loads the node's copy of the metadata, and builds all rooms on it. The node registers only when it is started. */
+/** Loads the node's copy of the metadata, and builds all modules on it. The node registers only when it is started. */
 export async function assembleStorageNode(parts: AssemblyParts): Promise<AssembledNode> {
   const http = parts.world.network.http(() => {
     const { incarnationId, url, clusterId } = node
@@ -78,13 +78,13 @@ function newStorageNode({ options, world, recovered, events }: AssemblyParts, ht
       events: events.node,
       strangers: events.strangers,
       lastRegistration: registration,
-      // A write that waits for room is not one that hangs: the node says that its disk is full, and goes on serving readers.
+      // A write that waits for space is not one that hangs: the node says that its disk is full, and goes on serving readers.
       recordsWrite: () => (records.awaitedError === null ? records.writing : null),
     },
   )
 }
 
-/** The rooms of a storage node, from the lowest up. A lower one reaches a higher one only through the callbacks that it gets here. */
+/** The modules of a storage node, from the lowest up. A lower one reaches a higher one only through the callbacks that it gets here. */
 export class AssembledNode {
   readonly node: StorageNode
   readonly http: HttpClient
@@ -98,7 +98,7 @@ export class AssembledNode {
   readonly context: StorageContext
   readonly #parts: AssemblyParts
   readonly #space: RecordsSpace
-  readonly #figures = new LedFigures()
+  readonly #figures = new LeaderFigures()
 
   constructor(parts: AssemblyParts, node: StorageNode, http: HttpClient) {
     const { options, world, recovered, events } = parts
@@ -243,7 +243,7 @@ export class AssembledNode {
       ...(whyNoVoter && { whyNoVoter }),
       checkSender: (route, call) => checkSender(node, broker, route, call),
       createAuditTopic: () => this.#createTopic(AUDIT_TOPIC),
-      logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
+      logOf: (topicId, partition) => broker.hosted(topicId, partition) ?? null,
       recordsBytes: () => this.#parts.recovered.records.bytes,
       recentVersions: new RecentVersions(),
       figures: this.#figures,

@@ -16,8 +16,8 @@ export type Forecast = { readonly fullInMs: number; readonly topics: readonly Gr
 export class DiskForecast {
   #samples: Sample[] = []
 
-  /** `bytes`: of each topic on this disk. `room`: the bytes that clients may still write. Null: the records do not grow, or it is too early to say. */
-  update(at: number, bytes: ReadonlyMap<string, number>, room: number): Forecast | null {
+  /** `bytes`: of each topic on this disk. `space`: the bytes that clients may still write. Null: the records do not grow, or it is too early to say. */
+  update(at: number, bytes: ReadonlyMap<string, number>, space: number): Forecast | null {
     if (at - (this.#samples.at(-1)?.at ?? Number.NEGATIVE_INFINITY) >= SAMPLE_MS)
       this.#samples.push({ at, bytes })
     while (this.#samples.length > 1 && at - this.#samples[1]!.at >= SPAN_MS) this.#samples.shift()
@@ -34,7 +34,7 @@ export class DiskForecast {
       .filter(({ bytesPerSecond }) => bytesPerSecond > 0)
       .sort((a, b) => b.bytesPerSecond - a.bytesPerSecond)
     return {
-      fullInMs: Math.round((1_000 * Math.max(0, room)) / total),
+      fullInMs: Math.round((1_000 * Math.max(0, space)) / total),
       topics: topics.slice(0, NAMED_IN_HEALTH),
     }
   }

@@ -66,7 +66,7 @@ export function newKafkaServer(
       isReused: isProduce,
       sendsFiles,
       onClosing,
-      isStranger: client => api.loginOf(client).isStranger,
+      isUnauthenticated: client => api.loginOf(client).isUnauthenticated,
     },
     broker.clock,
     (request, from, tookEffect, loan) => api.answer(request, from, tookEffect, loan),

@@ -6,15 +6,15 @@ import { GROWTH_PERCENT, letHeapGrow } from '../heap-flags.ts'
 const LOOK_MS = 200
 /** Below this share of its limit a node keeps its garbage and what it has freed, since that is faster. */
 const NEAR_SHARE = 0.9
-/** V8 counts new buffers as growth of the heap. With less room than this, a node that moves large records collects without a pause. */
+/** V8 counts new buffers as growth of the heap. With less space than this, a node that moves large records collects without a pause. */
 const GARBAGE_BYTES = 64 * 1024 * 1024
 const PERCENT_STEP = 20
 
 /** A node that is far from its limit may fill a third of the way there with garbage. */
 export function growthPercentOf(limitBytes: number, residentBytes: number, heapBytes: number): number {
-  const room = NEAR_SHARE * limitBytes - residentBytes
-  if (room <= 0) return GROWTH_PERCENT.nearLimit
-  const percent = (100 * Math.min(GARBAGE_BYTES, room / 3)) / heapBytes
+  const space = NEAR_SHARE * limitBytes - residentBytes
+  if (space <= 0) return GROWTH_PERCENT.nearLimit
+  const percent = (100 * Math.min(GARBAGE_BYTES, space / 3)) / heapBytes
   return Math.max(GROWTH_PERCENT.usual, percent - (percent % PERCENT_STEP))
 }
 

@@ -65,22 +65,22 @@ export class RecordsHealth {
     const inBucket = new Set<string>()
     const delayed: NonNullable<StorageHealth['delayed']> = []
     const lostInBucket = new Set<LocalPartition>(
-      [...broker.tiers.all].filter(({ lost }) => lost.length > 0).map(({ held }) => held),
+      [...broker.tiers.all].filter(({ lost }) => lost.length > 0).map(({ hosted }) => hosted),
     )
-    for (const held of broker.replicas) {
-      const topic = broker.clusterView.image.topicById(held.topicId)?.name
+    for (const hosted of broker.replicas) {
+      const topic = broker.clusterView.image.topicById(hosted.topicId)?.name
       if (topic === undefined) continue
-      bytes.set(topic, (bytes.get(topic) ?? 0) + held.bytes)
-      if (held.isDamaged || lostInBucket.has(held)) damaged.push(`${topic}-${held.id}`)
-      if (lostInBucket.has(held)) inBucket.add(`${topic}-${held.id}`)
-      const delay = delayed.length < NAMED_IN_HEALTH ? broker.compactor.delayOf(held) : null
+      bytes.set(topic, (bytes.get(topic) ?? 0) + hosted.bytes)
+      if (hosted.isDamaged || lostInBucket.has(hosted)) damaged.push(`${topic}-${hosted.id}`)
+      if (lostInBucket.has(hosted)) inBucket.add(`${topic}-${hosted.id}`)
+      const delay = delayed.length < NAMED_IN_HEALTH ? broker.compactor.delayOf(hosted) : null
       if (delay !== null)
-        delayed.push({ ...delay, partition: `${topic}-${held.id}`, reason: delay.reason.slice(0, 1_000) })
+        delayed.push({ ...delay, partition: `${topic}-${hosted.id}`, reason: delay.reason.slice(0, 1_000) })
     }
     // Replicas appear when the node begins to serve. That is no growth.
     const filling =
       broker.clusterView.serves && !broker.isCatchingUp
-        ? this.#forecast.update(at, bytes, space.roomForClients)
+        ? this.#forecast.update(at, bytes, space.spaceForClients)
         : null
     const partitions = damaged.slice(0, NAMED_IN_HEALTH)
     const ofBucket = inBucket.size > 0 && { inBucket: partitions.filter(name => inBucket.has(name)) }
@@ -160,8 +160,8 @@ export class RecordsHealth {
     const tier = failing && {
       ...failing,
       lagBytes: sum(({ lag }) => lag.bytes),
-      localBytes: sum(({ held }) => held.bytes),
-      remoteBytes: sum(({ held }) => held.tierRow?.bytes ?? 0),
+      localBytes: sum(({ hosted }) => hosted.bytes),
+      remoteBytes: sum(({ hosted }) => hosted.tierRow?.bytes ?? 0),
     }
     return {
       ...(tier && { tier }),
@@ -179,7 +179,7 @@ export class RecordsHealth {
     const { reason, since } = faultOf(failing[0]!)!
     const partitions = failing
       .slice(0, NAMED_IN_HEALTH)
-      .map(({ held }) => this.#nameOf(held.topicId, held.id))
+      .map(({ hosted }) => this.#nameOf(hosted.topicId, hosted.id))
     return { count: failing.length, partitions, reason: reason.slice(0, 1_000), since }
   }
 

@@ -64,14 +64,14 @@ export class RecordsSpace implements BrokerSpace {
   }
 
   /** A compaction frees space, so it may use the reserve, except what a metadata node on the same disk needs. Of less than that it may use half. */
-  get roomForCompaction(): number {
+  get spaceForCompaction(): number {
     const free = this.#freeBytes()
     return Math.max(free - this.#freeBytesMin / 4, free / 2)
   }
 
   /** True from shortly before clients are refused. */
   get isGettingLow(): boolean {
-    return this.roomForClients < 2 * this.#freeBytesMin
+    return this.spaceForClients < 2 * this.#freeBytesMin
   }
 
   /** True while clients are refused. */
@@ -85,7 +85,7 @@ export class RecordsSpace implements BrokerSpace {
   }
 
   /** Bytes until clients are refused, as of the last second. */
-  get roomForClients(): number {
+  get spaceForClients(): number {
     return (this.#forClients.freeBytes ?? Number.POSITIVE_INFINITY) - 2 * this.#freeBytesMin
   }
 

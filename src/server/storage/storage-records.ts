@@ -192,7 +192,7 @@ export function recordsLogger(log: Log, nameOf: TopicNames): RecordEvents & Repl
         event,
         () => `truncated from offset ${event.from} to ${event.to}, where it agrees with the leader's log`,
       ),
-    copiedAnew: event =>
+    copiedAgain: event =>
       ofPartition(
         'warn',
         'replication.stale',

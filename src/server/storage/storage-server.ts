@@ -25,13 +25,14 @@ import type { LogOwner } from '../../storage-node/records/records-parts.ts'
 import { ThreadedFormats } from '../../storage-node/registry/threaded-formats.ts'
 import { storageApi } from '../../storage-node/rest-api/storage-api.ts'
 import { watchClosings } from '../closed-connections.ts'
+import { foreignNodeMetrics, loggedForeignNodes } from '../foreign-nodes.ts'
 import { front } from '../front.ts'
 import { groupRoleWatch } from '../group-role-watch.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
 import type { Log } from '../log/logger.ts'
 import { securityMetrics } from '../metrics/security.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
-import { roomMetrics } from '../metrics/storage-rooms.ts'
+import { moduleMetrics } from '../metrics/storage-modules.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts'
 import type { Options } from '../options/options.ts'
@@ -40,7 +41,6 @@ import { AuditShipper } from '../security/audit-shipper.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
 import { SavedAuditEvents } from '../security/saved-audit-events.ts'
-import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { type AssembledNode, assembleStorageNode } from './assembly.ts'
 import { assemblyOptionsOf } from './assembly-options.ts'
@@ -137,7 +137,7 @@ export async function startStorageServer(
       ...(options.pairedVoter !== null && { whyNoVoter: voterProbe(options.pairedVoter) }),
     },
     events: {
-      ...roomLoggers(options, { log, clock, nameOf, coordinatedMax: budgets.coordinatedMax }),
+      ...moduleLoggers(options, { log, clock, nameOf, coordinatedMax: budgets.coordinatedMax }),
       onClosing: (...closing) => onClosing(...closing),
       onBug: (error, url) => common.onBug(error, { method: 'SESSION', url }),
       loaded() {
@@ -152,8 +152,8 @@ export async function startStorageServer(
   const scrape = storageMetrics(self.id, node, requests)
   const onClosing: OnClosing = watchClosings(log, clock, scrape)
   securityMetrics(scrape, nodeSecurity)
-  strangerMetrics(scrape, node.strangers)
-  roomMetrics(scrape, assembled, recovered.records)
+  foreignNodeMetrics(scrape, node.strangers)
+  moduleMetrics(scrape, assembled, recovered.records)
 
   const listeners: Listener[] = await Promise.all(
     secured.listeners.map(one => listenForKafka(assembled.kafka, one)),
@@ -258,7 +258,7 @@ async function recoverDisk(
   return { records, registration, keptLogs: new KeptLogs({ disk, folder, records }), losses }
 }
 
-function roomLoggers(
+function moduleLoggers(
   options: Options,
   {
     log,
@@ -272,7 +272,7 @@ function roomLoggers(
     node: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
     records: recordsLogger(log, nameOf),
     tiers: tierLogger(log, nameOf),
-    strangers: loggedStrangers(log, clock),
+    strangers: loggedForeignNodes(log, clock),
     full: fullLogger(log, clock, coordinatedMax),
     onRebalance: rebalanceLogger(log, clock),
     transactionLost: event => log('error', 'transaction.lost', lostTransactionText(event), event),

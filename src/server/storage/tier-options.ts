@@ -1,7 +1,7 @@
 import { commandLine } from 'dmq-wire/base/command-line'
 import { counted } from 'dmq-wire/base/counted'
 import { FatalError } from 'dmq-wire/base/errors'
-import { bucketIn } from '../../shared/base/bucket-address.ts'
+import { parseBucket } from '../../shared/base/bucket-address.ts'
 import type { AsyncDisk } from '../../shared/io/async-disk.ts'
 import type { ObjectStore } from '../../shared/io/bucket.ts'
 import { FolderBucket } from '../../shared/io/folder-bucket.ts'
@@ -23,7 +23,7 @@ export function bucketOf(
     throw new FatalError('--tier-bucket and --tier-dir are both set; expected one of them')
   if (tierDir !== null) return new FolderBucket(disk, tierDir)
   if (tierBucket === null) return null
-  const address = bucketIn(tierBucket)
+  const address = parseBucket(tierBucket)
   if (address === null)
     throw new FatalError(
       `--tier-bucket is ${JSON.stringify(tierBucket)}; expected s3://BUCKET or s3://BUCKET/PREFIX`,

@@ -28,7 +28,7 @@ export function tlsDirOf(folder: string, kind: NodeKind, id: number): string {
   return join(folder, 'certs', `${kind}-${id}`)
 }
 
-/** Issues all certificates anew at each start, so that none expires. The CA stays. */
+/** Issues all certificates again at each start, so that none expires. The CA stays. */
 export async function makeCertificates(folder: string, services: Services): Promise<void> {
   const { CertificateFolder } = await import('../certificates/certificate-folder.ts')
   const certificates = new CertificateFolder(join(folder, 'certs'))

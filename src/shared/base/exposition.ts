@@ -15,7 +15,7 @@ type Write = (suffix: string, labels: Labels, value: number, bound?: string) => 
 type Sample = Parameters<Write>
 
 /**
- * Metrics of this process, in the text format of Prometheus. The rooms keep plain numbers. Each metric here has a function that reads them,
+ * Metrics of this process, in the text format of Prometheus. The modules keep plain numbers. Each metric here has a function that reads them,
  * and it is called when somebody scrapes. All numbers of one scrape are read in one turn of the loop. Their text is made as it is sent.
  */
 export class Exposition {

@@ -1,4 +1,4 @@
-/** JSON that is nested deeper is shown as it is: its margins would take more room than its text. */
+/** JSON that is nested deeper is shown as it is: its margins would take more space than its text. */
 const DEPTH_MAX = 30
 
 /** Gives JSON margins. Only white space changes, so numbers keep all their digits. Null: it is no JSON, or too deep. */

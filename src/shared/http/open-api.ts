@@ -8,7 +8,7 @@ import { docsPage } from './docs-page.ts'
 /** Fastify would compile the schemas of all endpoints, which takes half a second. Nothing is ever sent to this server. */
 const NO_COMPILERS = { buildValidator: () => () => () => true, buildSerializer: () => () => JSON.stringify }
 
-/** The same bytes for every request. They are long: to make them anew for each would hold up the node. */
+/** The same bytes for every request. They are long: to make them again for each would hold up the node. */
 type Documents = { readonly json: Buffer; readonly page: Buffer }
 
 /** Documentation of a server's endpoints, for programs and for people. It is made for the first request that asks for it, since few do. */

@@ -21,7 +21,7 @@ export type AwsSettings = {
 /** Throws {@link BucketError}. */
 export function awsSettings(env: NodeJS.ProcessEnv = process.env): AwsSettings {
   const profile = env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || undefined
-  const config = profileIn(
+  const config = parseProfile(
     textIn(env.AWS_CONFIG_FILE || join(homedir(), '.aws', 'config')),
     profile ?? 'default',
   )
@@ -58,7 +58,7 @@ function textIn(path: string): string {
 }
 
 /** A key without a value begins a block of indented ones, which get its name and a dot before theirs. */
-function profileIn(text: string, profile: string): Map<string, string> {
+function parseProfile(text: string, profile: string): Map<string, string> {
   const values = new Map<string, string>()
   let isOwn = false
   let block = ''

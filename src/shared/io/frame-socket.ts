@@ -119,7 +119,7 @@ export class FrameSocket {
     this.#socket.uncork()
   }
 
-  /** True if the other host went silent and takes nothing more: then the stream to it is given up, and dialled anew. */
+  /** True if the other host went silent and takes nothing more: then the stream to it is given up, and dialled again. */
   #isStuck(): boolean {
     const queued = this.#socket.writableLength
     if (queued === 0 || queued < this.#queued) this.#flowedAt = performance.now()

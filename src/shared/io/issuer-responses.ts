@@ -15,7 +15,7 @@ export async function fetchAtIssuer(url: string, options: FetchOptions): Promise
   const response = await fetchOutside(url, options)
   const { status, headers } = response
   const text = await response.clone().text()
-  const json = objectIn(text)
+  const json = parseObject(text)
   // With a challenge beside it, the library would not read the error.
   if (status >= 400 && status < 500 && typeof json?.error === 'string') return Response.json(json, { status })
   if (status === 200 && json?.device_code !== undefined) return Response.json(deviceResponseOf(json))
@@ -27,7 +27,7 @@ export async function fetchAtIssuer(url: string, options: FetchOptions): Promise
   throw new Error(`${url} answers ${status} with ${type}${said && `: ${said}`}; expected 200 with JSON`)
 }
 
-function objectIn(text: string): Fields | null {
+function parseObject(text: string): Fields | null {
   try {
     const value: unknown = JSON.parse(text)
     return typeof value === 'object' ? (value as Fields | null) : null

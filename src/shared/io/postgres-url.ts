@@ -103,7 +103,7 @@ export function postgresAddress(
     return value
   }
 
-  const { hosts, ports } = serversIn(servers ?? '', take('hostaddr'), take('host'), take('port'))
+  const { hosts, ports } = parseServers(servers ?? '', take('hostaddr'), take('host'), take('port'))
   const database = take('dbname') ?? (decoded(path) || null)
   const [name = '', ...secret] = user.split(':')
   const username = take('user') || decoded(name) || beside.username
@@ -139,7 +139,7 @@ function libpqParameters(
   query: string,
   env: Readonly<Record<string, string | undefined>>,
 ): Map<string, string> {
-  const parameters = new Map(pairsIn(query).map(([name, value]) => [name, value ?? unreadable()]))
+  const parameters = new Map(parsePairs(query).map(([name, value]) => [name, value ?? unreadable()]))
   const ssl = parameters.get('ssl') ?? (parameters.get('requiressl') === '1' ? 'true' : env.PGSSL)
   parameters.delete('ssl')
   parameters.delete('requiressl')
@@ -152,7 +152,7 @@ function libpqParameters(
 }
 
 function jdbcParameters(query: string): Map<string, string> {
-  const given = new Map(pairsIn(query.replaceAll('+', ' ')).map(([name, value]) => [name, value ?? '']))
+  const given = new Map(parsePairs(query.replaceAll('+', ' ')).map(([name, value]) => [name, value ?? '']))
   const verifies = !given.get('sslfactory')?.endsWith('.NonValidatingFactory')
   if (!verifies || given.get('sslfactory')?.endsWith('.LibPQFactory')) given.delete('sslfactory')
   const ssl = given.get('ssl')?.toLowerCase()
@@ -172,7 +172,7 @@ function jdbcParameters(query: string): Map<string, string> {
 }
 
 /** A value is null if its name has no `=`. */
-function pairsIn(query: string): [name: string, value: string | null][] {
+function parsePairs(query: string): [name: string, value: string | null][] {
   const pairs = query.split('&').filter(pair => pair !== '')
   return pairs.map(pair => {
     const [name = '', ...value] = pair.split('=')
@@ -181,7 +181,7 @@ function pairsIn(query: string): [name: string, value: string | null][] {
   })
 }
 
-function serversIn(
+function parseServers(
   servers: string,
   hostaddr?: string,
   host?: string,

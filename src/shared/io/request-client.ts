@@ -26,7 +26,7 @@ export type Client = {
   explain?(closing: Closing): void
   /** Left out: the connection has no TLS. `peer` null: the client has shown no certificate. */
   readonly tls?: { readonly peer: Peer | null } | undefined
-  /** Lifts the limits for strangers. */
+  /** Lifts the limits for unauthenticated clients. */
   admit?(): void
   /** Makes the answer that is being made the last one. */
   endAfterAnswer?(): void

@@ -6,7 +6,7 @@ import { ConnectionDeadlines } from './connection-deadlines.ts'
 import type { Client, ClientSocket, Handle, Response, ServerClock } from './request-client.ts'
 import type { Claim } from './request-memory.ts'
 import { type Progress, RequestOrder } from './request-order.ts'
-import { RequestReader, STRANGER_REQUEST_BYTES_MAX } from './request-reader.ts'
+import { RequestReader, UNAUTHENTICATED_REQUEST_BYTES_MAX } from './request-reader.ts'
 import { ResponseWriter, type ResponseWriterParts, type Slot } from './response-writer.ts'
 
 /** Requests of one connection that may wait for their answers; no more are read while so many do. */
@@ -27,7 +27,7 @@ type ConnectionParts = Pick<ResponseWriterParts, 'take' | 'abandon'> & {
   readonly answered: (claim: Claim) => void
   readonly closed: () => void
   readonly onClosing: OnClosing
-  readonly isStranger: (client: Client) => boolean
+  readonly isUnauthenticated: (client: Client) => boolean
 }
 
 /**
@@ -61,7 +61,7 @@ export class Connection implements Client {
     this.#deadlines = new ConnectionDeadlines(parts.clock)
     this.#reader = this.#newReader()
     this.#writer = this.#newWriter()
-    if (parts.isStranger(this)) this.#deadlines.awaitLogin()
+    if (parts.isUnauthenticated(this)) this.#deadlines.awaitLogin()
     socket.read({
       target: () => this.#reader.target(),
       took: (bytes, isInPlace) => this.#read(bytes, isInPlace),
@@ -78,7 +78,7 @@ export class Connection implements Client {
       socket: this.#socket,
       clock,
       claim,
-      bytesMax: () => (this.isStranger ? STRANGER_REQUEST_BYTES_MAX : requestBytesMax),
+      bytesMax: () => (this.isUnauthenticated ? UNAUTHENTICATED_REQUEST_BYTES_MAX : requestBytesMax),
       mayBegin: () => this.#mayBeginRequest,
       arrived: (request, memory) => this.#serve(request, memory),
       gotMemory: () => {
@@ -123,8 +123,8 @@ export class Connection implements Client {
     this.close()
   }
 
-  get isStranger(): boolean {
-    return this.#deadlines.isStranger
+  get isUnauthenticated(): boolean {
+    return this.#deadlines.isUnauthenticated
   }
 
   admit(): void {
@@ -133,7 +133,7 @@ export class Connection implements Client {
 
   endAfterAnswer(): void {
     this.#endsAfterAnswer = true
-    // It ends as a stranger's does, if the client does not close its side.
+    // It ends as an unauthenticated client's does, if the client does not close its side.
     this.#deadlines.awaitLogin()
   }
 
@@ -228,7 +228,7 @@ export class Connection implements Client {
       return answered()
     }
 
-    const began = this.isStranger ? this.#parts.clock.monotonic() : null
+    const began = this.isUnauthenticated ? this.#parts.clock.monotonic() : null
     const ready = (response: Response): void => {
       if (began !== null) this.#deadlines.extendLogin(this.#parts.clock.monotonic() - began)
       // After an error, a part of the handler may still be at work.

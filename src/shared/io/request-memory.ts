@@ -7,10 +7,10 @@ const ANSWERS_SHARE = 1 / 4
 /** A request of this share never waits: heartbeats are read also while long requests wait. */
 const SHORT_SHARE = 1 / 10_000
 /** Memory for the requests of all clients that have still to log in, and for those of one address. */
-const STRANGERS_BYTES_MAX = 8 * 1024 * 1024
+const UNAUTHENTICATED_BYTES_MAX = 8 * 1024 * 1024
 const ADDRESS_BYTES_MAX = 1024 * 1024
 /** Every step of a login with a password is shorter than this, and never waits. */
-const STRANGER_SHORT_BYTES = 2 * 1024
+const UNAUTHENTICATED_SHORT_BYTES = 2 * 1024
 
 /** The memory of one request. It has none at first. */
 export type Claim = {
@@ -172,7 +172,7 @@ export class RequestMemory {
 }
 
 /** The budget for the requests of clients that have still to log in. Whatever they do with it, those who have logged in do not wait. */
-export class StrangersMemory {
+export class UnauthenticatedMemory {
   #bytes = 0
   readonly #bytesByAddress = new Map<string, number>()
   readonly #claims = new Claims({
@@ -191,8 +191,8 @@ export class StrangersMemory {
   /** The request is small, so it takes all of its memory with its first byte. */
   #takeFor({ length, address }: BudgetClaim): number | null {
     const ofAddress = this.#bytesByAddress.get(address) ?? 0
-    const isFull = this.#bytes >= STRANGERS_BYTES_MAX || ofAddress >= ADDRESS_BYTES_MAX
-    if (isFull && length > STRANGER_SHORT_BYTES) return null
+    const isFull = this.#bytes >= UNAUTHENTICATED_BYTES_MAX || ofAddress >= ADDRESS_BYTES_MAX
+    if (isFull && length > UNAUTHENTICATED_SHORT_BYTES) return null
     this.#count(length, address)
     return length
   }

@@ -7,8 +7,8 @@ const LENGTH_BYTES = 4
 const NO_BYTES = Buffer.alloc(0)
 /** A request gets a buffer of its whole length once it may fill this share of it. Pages cost nothing until they are written, and a copy is saved. */
 const WHOLE_BUFFER_SHARE = 1 / 32
-/** Longest request of a *stranger*: a client that has still to log in. */
-export const STRANGER_REQUEST_BYTES_MAX = 64 * 1024
+/** Longest request of a client that has not authenticated yet. */
+export const UNAUTHENTICATED_REQUEST_BYTES_MAX = 64 * 1024
 
 export type RequestReaderParts = {
   readonly socket: Pick<ClientSocket, 'pause' | 'unshift'>
@@ -25,7 +25,7 @@ export type RequestReaderParts = {
   readonly refused: (closing: Closing) => void
 }
 
-/** A request that is being read. `buffer` has the `read` bytes so far, and room for all that `claim` allows. */
+/** A request that is being read. `buffer` has the `read` bytes so far, and space for all that `claim` allows. */
 type Arriving = { readonly length: number; readonly claim: Claim; buffer: Buffer; read: number }
 
 /** Cuts the bytes of a connection into requests, each of which begins with its length. It takes memory as their bytes arrive. */
@@ -161,7 +161,7 @@ function closingAt(start: Buffer, bytesMax: number): Closing {
       reason: 'malformed',
       text: `a request begins with its length, and this one with ${length}. Is it a client of Kafka?`,
     }
-  if (bytesMax === STRANGER_REQUEST_BYTES_MAX)
+  if (bytesMax === UNAUTHENTICATED_REQUEST_BYTES_MAX)
     return {
       reason: 'login',
       text: `it has not logged in, and its request has ${length} bytes; the limit is ${bytesMax} until then`,

@@ -6,7 +6,7 @@ import type { OnClosing } from './closing.ts'
 import { listenAtAll } from './listen.ts'
 import type { Client, ClientSocket, Handle, ServerClock } from './request-client.ts'
 import { Connection } from './request-connection.ts'
-import { type Claim, RequestMemory, StrangersMemory } from './request-memory.ts'
+import { type Claim, RequestMemory, UnauthenticatedMemory } from './request-memory.ts'
 import { TcpClientSocket } from './tcp-client-socket.ts'
 import type { TlsAcceptorOptions } from './tls/tls-acceptor.ts'
 import { TlsAcceptor } from './tls/tls-acceptor.ts'
@@ -21,7 +21,7 @@ export type RequestServerOptions = {
   readonly requestBytesMax: number
   /** Memory for all requests and long answers that are under way. Clients that send more wait. */
   readonly memoryBytesMax: number
-  /** Most connections at once. A further one takes the place of the oldest stranger, or else of the oldest that is idle. */
+  /** Most connections at once. A further one takes the place of the oldest unauthenticated client, or else of the oldest that is idle. */
   readonly connectionsMax?: number
   /** {@link Turn.mayOverlap}. Left out: every request waits for the answers before it. */
   readonly mayOverlap?: (request: Buffer) => boolean
@@ -31,7 +31,7 @@ export type RequestServerOptions = {
   readonly sendsFiles?: boolean
   readonly onClosing?: OnClosing
   /** True for a new client that has to log in. It gets little memory and little time until then. Left out: false. */
-  readonly isStranger?: (client: Client) => boolean
+  readonly isUnauthenticated?: (client: Client) => boolean
 }
 
 /** An address at which a server listens. `port` 0: any free port. */
@@ -55,7 +55,7 @@ export class RequestServer {
   readonly #connections = new Set<Connection>()
   readonly #acceptPriority: AcceptPriority
   readonly #memory: RequestMemory
-  readonly #strangersMemory = new StrangersMemory()
+  readonly #unauthenticatedMemory = new UnauthenticatedMemory()
   /** Unanswered requests of closed connections, each with the time of closing. */
   readonly #abandoned = new Map<Claim, number>()
   #timer: Timer | null = null
@@ -73,10 +73,10 @@ export class RequestServer {
   async listen({ name, host, port, tls }: Listener): Promise<number> {
     const { sendsFiles = false, onClosing = () => {} } = this.#options
     const accept = (socket: Socket): void => this.accept(new TcpClientSocket(socket, sendsFiles), name)
-    const hasRoom = (): boolean => this.#hasRoomForHandshake()
+    const hasCapacity = (): boolean => this.#hasCapacityForHandshake()
     const { timeoutFactor } = this.#clock
     const acceptor =
-      tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing, hasRoom, timeoutFactor }, accept)
+      tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing, hasCapacity, timeoutFactor }, accept)
     if (acceptor) this.#acceptors.add(acceptor)
     const server = createServer({ noDelay: true }, socket => {
       this.#acceptPriority.noteAccepted()
@@ -92,7 +92,7 @@ export class RequestServer {
     return (server.address() as AddressInfo).port
   }
 
-  #hasRoomForHandshake(): boolean {
+  #hasCapacityForHandshake(): boolean {
     const { connectionsMax = CONNECTIONS_MAX } = this.#options
     const unfinished = this.#acceptors.values().reduce((sum, acceptor) => sum + acceptor.unfinished, 0)
     return this.#connections.size + unfinished < connectionsMax
@@ -104,7 +104,7 @@ export class RequestServer {
 
   /** Memory that requests and long answers take now. */
   get memoryBytes(): number {
-    return this.#memory.bytes + this.#strangersMemory.bytes
+    return this.#memory.bytes + this.#unauthenticatedMemory.bytes
   }
 
   get memoryBytesMax(): number {
@@ -132,7 +132,7 @@ export class RequestServer {
     const { connectionsMax = CONNECTIONS_MAX, onClosing = () => {} } = this.#options
     if (this.#connections.size >= connectionsMax) {
       const idle =
-        this.#connections.values().find(({ isStranger, isOpen }) => isStranger && isOpen) ??
+        this.#connections.values().find(({ isUnauthenticated, isOpen }) => isUnauthenticated && isOpen) ??
         this.#connections.values().find(({ isIdle }) => isIdle)
       const text = `${connectionsMax} connections are open, as many as this node takes${idle ? ', and this one was idle' : ''}. Raise ulimit -Hn, of which they get a quarter, or use fewer clients`
       onClosing({ reason: 'too_many', text }, idle?.host ?? socket.remoteAddress ?? '')
@@ -144,7 +144,7 @@ export class RequestServer {
       requestBytesMax,
       mayOverlap = () => false,
       isReused = () => false,
-      isStranger = () => false,
+      isUnauthenticated = () => false,
     } = this.#options
     const connection: Connection = new Connection(socket, {
       listener,
@@ -155,11 +155,11 @@ export class RequestServer {
       mayOverlap,
       isReused,
       onClosing,
-      isStranger,
+      isUnauthenticated,
       take: bytes => this.#memory.take(bytes),
       claim: length =>
-        connection.isStranger
-          ? this.#strangersMemory.claim(length, connection.host)
+        connection.isUnauthenticated
+          ? this.#unauthenticatedMemory.claim(length, connection.host)
           : this.#memory.claim(length),
       abandon: claim => void this.#abandoned.set(claim, this.#clock.monotonic()),
       answered: claim => {

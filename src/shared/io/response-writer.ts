@@ -16,7 +16,7 @@ export type ResponseWriterParts = {
   /** Leaves a request to its handler, which keeps it in memory though nobody waits for the answer. */
   readonly abandon: (claim: Claim) => void
   readonly isOpen: () => boolean
-  /** Called after answers were handed to the socket, so that further requests have room. */
+  /** Called after answers were handed to the socket, so that further requests have space. */
   readonly wrote: () => void
   /** Called when the operating system has taken an answer. */
   readonly sent: () => void

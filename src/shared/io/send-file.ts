@@ -8,7 +8,7 @@ import { pool } from '../base/memory-pool.ts'
 import { cFunction } from './libc.ts'
 import { isEncrypted } from './tls/peer.ts'
 
-/** Bytes that go the usual way when the socket is full. The end of their write says when it has room again. */
+/** Bytes that go the usual way when the socket is full. The end of their write says when it has space again. */
 const WAITING_BYTES = 8 * 1024
 /**
  * Calls that are in Node's pool of threads at a time, for all connections. koffi throws when it has 256. And the pool

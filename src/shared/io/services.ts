@@ -1,7 +1,7 @@
 import { FatalError, lineOf, messageOf } from 'dmq-wire/base/errors'
 import { addressOf, hostFault, httpUrl, type NodeAddress, plainHost } from 'dmq-wire/base/node-address'
 import type { Measure } from 'dmq-wire/base/units'
-import { amountIn } from 'dmq-wire/base/units'
+import { parseAmount } from 'dmq-wire/base/units'
 import { readTextFile } from 'dmq-wire/io/text-file'
 import { linesOfJson } from '../base/json-places.ts'
 
@@ -230,7 +230,7 @@ function wholeNumber(
   max: number,
   measure: Measure | null = null,
 ): number {
-  const value = typeof given === 'string' ? Number(amountIn(given, measure) ?? Number.NaN) : given
+  const value = typeof given === 'string' ? Number(parseAmount(given, measure) ?? Number.NaN) : given
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
   throw mistake(at, `expected a whole number from ${min} to ${max}, got ${JSON.stringify(given)}`)
 }

@@ -1,4 +1,4 @@
-import { USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
+import { DEFAULT_DEAD_LETTER_PREFIX } from 'dmq-wire/base/queue-log-name'
 import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   CONFIGS_HAVE_OWNERS,
@@ -60,7 +60,7 @@ export const integer = (min: number, max: number, usual: number): IntegerRule =>
 })
 
 export const CREATES_LETTER_TOPICS = 'errors.deadletterqueue.auto.create.topics.enable'
-export const LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix'
+export const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix'
 
 /** Configs that can be set for all brokers while they run. */
 export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
@@ -71,10 +71,10 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
     default: 'false',
     since: TOPICS_ARE_QUEUES,
   },
-  [LETTER_PREFIX]: {
+  [DEAD_LETTER_PREFIX]: {
     ...OTHER_TOPIC,
     expected: 'the beginning of the names of topics, other than __',
-    default: USUAL_LETTER_PREFIX,
+    default: DEFAULT_DEAD_LETTER_PREFIX,
     since: TOPICS_ARE_QUEUES,
   },
   ...TIMING_CONFIG,

@@ -27,7 +27,7 @@ export function hashCluster(cluster: ClusterRow): RowHash {
   return sum
 }
 
-/** Returns what {@link canonical} would, without writing the configs anew that have not changed. */
+/** Returns what {@link canonical} would, without writing the configs again that have not changed. */
 function wholeTextOf(cluster: ClusterRow): string {
   const fields = Object.entries(cluster)
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -85,7 +85,7 @@ function writtenForm(text: string, rule: ConfigRule, level: number): string | nu
     case 'pattern':
       return rule.pattern.test(text) ? text : null
     case 'choice':
-      return choiceIn(text, rule, level)
+      return parseChoice(text, rule, level)
     case 'replicas': {
       const pairs = text
         .split(',')
@@ -96,7 +96,7 @@ function writtenForm(text: string, rule: ConfigRule, level: number): string | nu
   }
 }
 
-function choiceIn(text: string, { choices, list }: ChoiceRule, level: number): string | null {
+function parseChoice(text: string, { choices, list }: ChoiceRule, level: number): string | null {
   const takesJava = level >= TOPICS_TAKE_KAFKAS_VALUES
   if (takesJava && list === true && text === '') return ''
   const value = takesJava && choices.includes('true') ? text.toLowerCase() : text

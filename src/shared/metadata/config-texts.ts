@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { amountIn, measureOf, unitsText } from 'dmq-wire/base/units'
+import { measureOf, parseAmount, unitsText } from 'dmq-wire/base/units'
 import { CLUSTER_CONFIG } from './cluster-config.ts'
 import { INT64_MAX } from './config-rule.ts'
 import { GROUP_CONFIG } from './own-config.ts'
@@ -39,7 +39,7 @@ export function kafkaForm(name: string, text: string): string | null {
 
   const measure = measureOf(name)
   if (rule?.type !== 'integer' || measure === null || !/^\s*\d.*[a-z_]/i.test(text)) return text
-  const amount = amountIn(text, measure)
+  const amount = parseAmount(text, measure)
   return amount === null ? null : `${amount}`
 }
 

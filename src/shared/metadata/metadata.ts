@@ -7,7 +7,7 @@ import { type FirstResult, type IdempotencyKeys, replay } from './idempotency.ts
 import type { Image } from './image.ts'
 
 /**
- * Entry point of this room: the metadata state machine. The same commands in the same order give the same image, state hash
+ * Entry point of this module: the metadata state machine. The same commands in the same order give the same image, state hash
  * included, on every node: nothing here reads a clock, draws a random number or waits.
  */
 export type Applied = Decision & {

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Topic } from './topic.ts'
 import { configNumber, SCHEDULE_TARGET } from './topic-config.ts'
 
@@ -11,10 +11,10 @@ const COMPACTION_LAG_MS = 24 * 3_600_000
 /** Room for the headers of a job beside its value, and in the schedule for its status with all its failures. */
 export const BESIDE_JOB_BYTES = { topic: 16 * 1024, schedule: 512 * 1024 }
 
-export { scheduleNameOf }
+export { queueLogNameOf }
 
 /** Returns the configs of a schedule. Its segments are small, so that a new leader reads few jobs that are gone. */
-export function scheduleTopicConfig(target: string): Record<string, string> {
+export function queueLogConfig(target: string): Record<string, string> {
   return {
     ...NEEDED,
     [SCHEDULE_TARGET]: target,
@@ -37,7 +37,7 @@ export function compactionLagMsOf(config: Topic['config']): number {
 /** Returns the topic of the queue whose jobs this topic stores; null: it is no queue's log. */
 export function queueTopicOf(topic: Pick<Topic, 'name' | 'config'>): string | null {
   const target = scheduleTargetOf(topic)
-  return target !== null && topic.name === scheduleNameOf(target) ? target : null
+  return target !== null && topic.name === queueLogNameOf(target) ? target : null
 }
 
 /** Returns why a topic cannot have this config and so many partitions; null: it can, or it is no schedule. */

@@ -2,7 +2,7 @@
 
 import { commandLine } from 'dmq-wire/base/command-line'
 import type { Image } from './image.ts'
-import { scheduleNameOf } from './schedule-topic.ts'
+import { queueLogNameOf } from './schedule-topic.ts'
 import { DIRECT, FROM, KEY_BY, shareRulesOf, WHERE } from './share-config.ts'
 import type { Topic } from './topic.ts'
 import { COPY_ENDS, LINEAGE, QUEUE_TOPIC } from './topic-config.ts'
@@ -37,12 +37,12 @@ export function hasSubscription({ cluster }: Pick<Image, 'cluster'>, queue: stri
 
 /** Returns the topic whose permissions guard the jobs of a queue: the one that it reads, or its own log if it has none. */
 export function topicOfQueue(image: Image, queue: string): string {
-  return (hasSubscription(image, queue) && image.topic(scheduleNameOf(queue))?.config[QUEUE_TOPIC]) || queue
+  return (hasSubscription(image, queue) && image.topic(queueLogNameOf(queue))?.config[QUEUE_TOPIC]) || queue
 }
 
 /** True if the queue was created with `topic: false`. */
 export function hasNoTopic(image: Image, queue: string): boolean {
-  return topicOfQueue(image, queue) === scheduleNameOf(queue)
+  return topicOfQueue(image, queue) === queueLogNameOf(queue)
 }
 
 /** Undefined: it is no queue, has no topic, or that is deleted. */

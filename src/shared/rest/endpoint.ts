@@ -1,7 +1,7 @@
 import type { AnswerOf, BodyOf, ParamsOf, QueryOf, Route, Sendable } from 'dmq-wire/rest/route'
 import type { Caller } from 'dmq-wire/security/caller'
 import type { EndSignal } from '../base/end-signal.ts'
-import type { Sender } from '../base/strangers.ts'
+import type { Sender } from '../base/foreign-nodes.ts'
 import type { Answer, ByteParts, TextParts } from '../http/answer.ts'
 import type { ChangedResource } from '../security/audit-event.ts'
 

@@ -73,7 +73,7 @@ export class Formats {
   incompatibilities(reader: SchemaSource, writer: SchemaSource, sides: Sides): string[] {
     if (reader.type !== writer.type)
       return [`${sides.reader} is ${reader.type}, and ${sides.writer} is ${writer.type}`]
-    this.#requireRoom([reader, writer])
+    this.#requireCapacity([reader, writer])
     const compared = attempt(() => {
       const ours = this.#schemaOf(reader)
       const theirs = this.#schemaOf(writer)
@@ -128,7 +128,7 @@ export class Formats {
   }
 
   /** A thread that runs out of heap is ended, and its process does not get all of that memory back. So hopeless work is not begun. */
-  #requireRoom(sources: readonly SchemaSource[]): void {
+  #requireCapacity(sources: readonly SchemaSource[]): void {
     const measured = sources.filter(source => lengthOf(source) >= MEASURED_LENGTH_MIN)
     const bytes = measured.reduce((sum, source) => sum + parsedBytes(source), CODE_BYTES)
     if (bytes > this.#heapBytes)
@@ -141,9 +141,9 @@ export class Formats {
   #schemaOf(source: SchemaSource): Schema {
     const key = JSON.stringify(source)
     const known = this.#parsed.get(key)
-    if (known === undefined) this.#requireRoom([source])
+    if (known === undefined) this.#requireCapacity([source])
     if (this.#parsed.delete(key)) this.#cachedLength -= key.length
-    // The room is made first, since parsing takes more memory than its result. One schema is kept however long it is.
+    // The space is made first, since parsing takes more memory than its result. One schema is kept however long it is.
     for (const oldest of this.#parsed.keys()) {
       if (this.#cachedLength + key.length <= this.#heapBytes / HEAP_BYTES_PER_CACHED_CHARACTER) break
       this.#parsed.delete(oldest)

@@ -1,8 +1,8 @@
-import type { Need, Operation, ResourceType } from 'dmq-wire/security/acl'
+import type { Operation, Permission, ResourceType } from 'dmq-wire/security/acl'
 import { CLUSTER_NAME, OPERATIONS } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import type { Audit } from './audit.ts'
-import { allowsSomeTopic, authorize, isOnAuditLog, needsOnAll } from './authorizer.ts'
+import { allowsSomeTopic, authorize, isOnAuditLog, permissionsOnAll } from './authorizer.ts'
 import type { Mode } from './mode.ts'
 import type { SecurityTable } from './security-table.ts'
 
@@ -27,7 +27,7 @@ const OPERATIONS_OF: Readonly<Record<'TOPIC' | 'GROUP' | 'CLUSTER', readonly Ope
   ],
 }
 
-/** A connection that has used more begins to remember anew. */
+/** A connection that has used more begins to remember again. */
 const USED_MAX = 1_000
 
 /** What one caller may do, by the rules and the mode of this moment. Kafka's APIs and REST both ask here. */
@@ -61,14 +61,14 @@ export class Access {
   }
 
   /** Asks for a right that the caller wants to use. A refusal goes to the audit log, and if `isSuggested` to `dmq acl suggest`. */
-  may(need: Need, isSuggested = true): boolean {
+  may(need: Permission, isSuggested = true): boolean {
     const isEnforced = this.#isEnforced(need)
     const isAllowed = (!isEnforced && !this.#hasRules) || this.#audited(need, isEnforced, isSuggested)
     if (isAllowed && this.isOfConnection) this.#noteUse(need)
     return isAllowed
   }
 
-  #noteUse(need: Need): void {
+  #noteUse(need: Permission): void {
     const { operation, resourceType, resourceName } = need
     if (operation !== 'READ' && operation !== 'WRITE') return
     const kind =
@@ -84,23 +84,23 @@ export class Access {
   }
 
   /** The same, whatever the mode: for what even an open cluster gives only to holders of the cluster key. */
-  holds(need: Need): boolean {
+  holds(need: Permission): boolean {
     return this.#audited(need, true)
   }
 
   /** Asks without a trace: to leave things out of a list. */
-  sees(need: Need): boolean {
+  sees(need: Permission): boolean {
     return !this.#isEnforced(need) || this.isGranted(need)
   }
 
   /** Asks the rules alone, without a trace: for the first of two rights of which either will do. */
-  isGranted(need: Need): boolean {
+  isGranted(need: Permission): boolean {
     return authorize(this.#parts.table, this.caller, need).isAllowed
   }
 
   /** Returns what to ask for, to have an operation on every resource of a type. */
-  needsOnAll(operation: Operation, resourceType: ResourceType): Need[] {
-    return needsOnAll(this.#parts.table, this.caller, operation, resourceType)
+  permissionsOnAll(operation: Operation, resourceType: ResourceType): Permission[] {
+    return permissionsOnAll(this.#parts.table, this.caller, operation, resourceType)
   }
 
   get writesSomeTopic(): boolean {
@@ -114,7 +114,7 @@ export class Access {
       .reduce((bits, operation) => bits | (1 << OPERATIONS[operation]), 0)
   }
 
-  #isEnforced(need: Need): boolean {
+  #isEnforced(need: Permission): boolean {
     const { operation } = need
     const { mode, table } = this.#parts
     if (this.caller.mechanism === 'node') return false
@@ -123,7 +123,7 @@ export class Access {
     return mode.rights === 'enforced' || (operation === 'ADMINISTER' && table.admins.size > 0)
   }
 
-  #audited(need: Need, isEnforced: boolean, isSuggested = true): boolean {
+  #audited(need: Permission, isEnforced: boolean, isSuggested = true): boolean {
     const verdict = authorize(this.#parts.table, this.caller, need)
     if (!verdict.isAllowed) this.#parts.audit.refused(this.caller, need, verdict, isEnforced, isSuggested)
     return verdict.isAllowed || !isEnforced

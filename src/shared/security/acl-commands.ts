@@ -1,5 +1,5 @@
 import { commandLine, type Flags } from 'dmq-wire/base/command-line'
-import type { Acl, Need, ResourceType } from 'dmq-wire/security/acl'
+import type { Acl, Permission, ResourceType } from 'dmq-wire/security/acl'
 import { aclKey, EVERY } from 'dmq-wire/security/acl'
 import { allowing } from './application-acls.ts'
 import type { SeenRefusal } from './audit.ts'
@@ -13,7 +13,7 @@ const RESOURCE_FLAGS: Readonly<Partial<Record<ResourceType, string>>> = {
 }
 
 /** Returns the narrowest rule that gives a principal a right. Null: the name is one that no rule can have alone. */
-export function aclFor(principal: string, { operation, resourceType, resourceName }: Need): Acl | null {
+export function aclFor(principal: string, { operation, resourceType, resourceName }: Permission): Acl | null {
   if (resourceName === EVERY || resourceName === '') return null
   return allowing(
     principal,

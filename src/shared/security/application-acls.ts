@@ -1,4 +1,4 @@
-import { scheduleNameOf, USUAL_LETTER_PREFIX } from 'dmq-wire/base/schedule-name'
+import { DEFAULT_DEAD_LETTER_PREFIX, queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Acl, Operation, ResourceType } from 'dmq-wire/security/acl'
 import { EVERY } from 'dmq-wire/security/acl'
 
@@ -64,13 +64,13 @@ export function applicationAcls(principal: string, application: Application, isL
     )
   // A prefix covers the schedules too.
   const schedulesOf = (queues: readonly string[]): string[] =>
-    queues.map(queue => (!isLiteral && queue.endsWith(EVERY) ? queue : scheduleNameOf(queue)))
+    queues.map(queue => (!isLiteral && queue.endsWith(EVERY) ? queue : queueLogNameOf(queue)))
   const topicsOf = (queues: readonly string[]): string[] =>
     queues.map(queue => topicsOfQueues?.get(queue) ?? queue)
   const reads = [...manage, ...watch]
   const letters = reads
     .filter(queue => isLiteral || queue !== EVERY)
-    .map(queue => `${USUAL_LETTER_PREFIX}${queue}`)
+    .map(queue => `${DEFAULT_DEAD_LETTER_PREFIX}${queue}`)
   return [
     ...rules('WRITE', 'TOPIC', [...new Set([...produce, ...send, ...schedulesOf([...send, ...manage])])]),
     ...rules('READ', 'TOPIC', [

@@ -4,7 +4,7 @@ import type { SecurityClock } from './security.ts'
 const WINDOW_MS = 60_000
 /** Different events of one type that one user gets in a window. Changes that succeed have no limit, so that no flood hides a deletion. */
 const OF_A_USER_MAX = 1_000
-/** The same for failed logins, whose names and addresses strangers choose. */
+/** The same for failed logins, whose names and addresses unauthenticated clients choose. */
 const FAILED_LOGINS_MAX = { ofAnAddress: 20, inAll: 1_000 } as const
 /** Beyond this, further events are not compared with earlier ones. */
 const REMEMBERED_MAX = 100_000
@@ -60,15 +60,15 @@ export class AuditBudgets {
   }
 
   #budgetOf({ type, error, principal = '', address = '' }: AuditFacts): Budget {
-    const isStranger = type === 'loginFailed'
-    const isCrowd = isStranger && this.#failedLogins >= FAILED_LOGINS_MAX.inAll
+    const isUnauthenticated = type === 'loginFailed'
+    const isCrowd = isUnauthenticated && this.#failedLogins >= FAILED_LOGINS_MAX.inAll
     const isDone = type === 'change' && error === undefined
-    const key = `${type} ${isDone} ${isCrowd ? '' : isStranger ? address : principal}`
+    const key = `${type} ${isDone} ${isCrowd ? '' : isUnauthenticated ? address : principal}`
     const budget = this.#budgets.get(key) ?? {
-      who: isCrowd ? { type } : isStranger ? { type, address } : { type, principal },
+      who: isCrowd ? { type } : isUnauthenticated ? { type, address } : { type, principal },
       left: isCrowd
         ? 0
-        : isStranger
+        : isUnauthenticated
           ? FAILED_LOGINS_MAX.ofAnAddress
           : isDone
             ? Number.POSITIVE_INFINITY

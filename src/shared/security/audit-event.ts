@@ -1,4 +1,4 @@
-import { type Acl, aclText, CLUSTER_NAME, EVERY, type Need } from 'dmq-wire/security/acl'
+import { type Acl, aclText, CLUSTER_NAME, EVERY, type Permission } from 'dmq-wire/security/acl'
 import { type Caller, userNameOf } from 'dmq-wire/security/caller'
 
 /** The internal topic of the audit log. It has one partition, and an event in each record. */
@@ -85,7 +85,7 @@ function credentialOf({ principal, tokenId, keyId, credentialsVersion }: Caller)
 export function resourceOf({
   resourceType,
   resourceName,
-}: Omit<Need, 'operation'>): Pick<AuditFacts, 'resourceType' | 'resourceName'> {
+}: Omit<Permission, 'operation'>): Pick<AuditFacts, 'resourceType' | 'resourceName'> {
   return {
     resourceType,
     resourceName: resourceType === 'CLUSTER' ? CLUSTER_NAME : resourceName.slice(0, TEXT_MAX),

@@ -43,7 +43,7 @@ export class AuditQueue {
 
   /** Takes an event that has its id and time already, such as one from before a restart. */
   addEvent(event: AuditEvent): void {
-    // Strangers are one owner, whichever names they try.
+    // Unauthenticated clients are one owner, whichever names they try.
     const owner = event.type === 'loginFailed' ? 'strangers' : (event.principal ?? '')
     const waiting = { event, owner }
     this.#waiting.add(waiting)

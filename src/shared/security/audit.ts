@@ -1,6 +1,6 @@
 import { BoundedMap } from 'dmq-wire/base/bounded-map'
-import type { Need } from 'dmq-wire/security/acl'
-import { needText } from 'dmq-wire/security/acl'
+import type { Permission } from 'dmq-wire/security/acl'
+import { permissionText } from 'dmq-wire/security/acl'
 import type { Caller, Origin } from 'dmq-wire/security/caller'
 import { isAnonymous, USER } from 'dmq-wire/security/caller'
 import { AuditBudgets } from './audit-budgets.ts'
@@ -19,7 +19,7 @@ import type { SecurityClock } from './security.ts'
 
 /** Equal events are counted, and get one line in this time. */
 const QUIET_MS = 60_000
-/** Lines of one kind that one user gets in that time. Failed logins count as those of one user: strangers choose their names and addresses. */
+/** Lines of one kind that one user gets in that time. Failed logins count as those of one user: unauthenticated clients choose their names and addresses. */
 const LINES_MAX = 1_000
 /** Refusals, and clients without TLS or login, that are remembered. The oldest go first. */
 const SEEN_MAX = 10_000
@@ -39,7 +39,7 @@ export type AuditLine = {
   readonly untold: number
 }
 
-export type SeenRefusal = Need & Subject
+export type SeenRefusal = Permission & Subject
 /** A client that a cluster which requires this would cut off. */
 export type Lacking = {
   readonly lacks: 'tls' | 'login'
@@ -130,11 +130,17 @@ export class Audit {
   }
 
   /** `isSuggested`: `dmq acl suggest` may propose a rule for it. */
-  refused(caller: Caller, given: Need, verdict: Verdict, isEnforced: boolean, isSuggested = true): void {
+  refused(
+    caller: Caller,
+    given: Permission,
+    verdict: Verdict,
+    isEnforced: boolean,
+    isSuggested = true,
+  ): void {
     const { principal, address } = caller
     const need = { ...given, resourceName: given.resourceName.slice(0, NAME_MAX) }
     const rule = verdictText(verdict)
-    const text = `${principal} from ${address} ${isEnforced ? 'is' : 'would be'} refused ${needText(need)}: ${rule}`
+    const text = `${principal} from ${address} ${isEnforced ? 'is' : 'would be'} refused ${permissionText(need)}: ${rule}`
     if (isSuggested && given.resourceName.length <= NAME_MAX)
       this.#refusals.setNewest(`${principal}\n${need.operation} ${need.resourceType} ${need.resourceName}`, {
         ...need,
@@ -162,9 +168,9 @@ export class Audit {
 
   /**
    * Notes a right to read or to write that a caller uses. Reading the audit log is left out, or it would feed itself. Returns
-   * false if the user's budget had no room for the event.
+   * false if the user's budget had no space for the event.
    */
-  used(caller: Caller, need: Need): boolean {
+  used(caller: Caller, need: Permission): boolean {
     const type = need.operation === 'READ' ? 'read' : need.operation === 'WRITE' ? 'write' : null
     if (type === null || (need.resourceType === 'TOPIC' && need.resourceName === AUDIT_TOPIC)) return true
     const facts = { type, ...actorOf(caller), ...resourceOf(need) } as const

@@ -1,4 +1,4 @@
-import type { Acl, Need, Operation, ResourceType } from 'dmq-wire/security/acl'
+import type { Acl, Operation, Permission, ResourceType } from 'dmq-wire/security/acl'
 import { aclText, CLUSTER_NAME, EVERY, onTopic } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import { ROLE, USER, userNameOf } from 'dmq-wire/security/caller'
@@ -24,7 +24,7 @@ const IMPLIED: Readonly<Partial<Record<Operation, Operation>>> = {
 }
 
 /** Decides as Kafka's authorizer does: an administrator may do everything; else any rule that denies wins; else any that allows. */
-export function authorize(table: SecurityTable, subject: Subject, need: Need): Verdict {
+export function authorize(table: SecurityTable, subject: Subject, need: Permission): Verdict {
   const roles = rolesOf(table, subject)
   if (roles.includes(ADMIN)) return { isAllowed: true, by: { role: ADMIN } }
   const isAuditLog = isOnAuditLog(need)
@@ -46,7 +46,7 @@ export function authorize(table: SecurityTable, subject: Subject, need: Need): V
 }
 
 /** True for every right on the audit log but to see that it is there. Only administrators change it, and no mode leaves it open. */
-export function isOnAuditLog({ operation, resourceType, resourceName }: Need): boolean {
+export function isOnAuditLog({ operation, resourceType, resourceName }: Permission): boolean {
   return resourceName === AUDIT_TOPIC && resourceType === 'TOPIC' && !operation.startsWith('DESCRIBE')
 }
 
@@ -63,12 +63,12 @@ export function allowsSomeTopic(table: SecurityTable, subject: Subject, operatio
 }
 
 /** Returns needs that are all granted only if the subject has an operation on every resource of a type, whatever its name. */
-export function needsOnAll(
+export function permissionsOnAll(
   table: SecurityTable,
   subject: Subject,
   operation: Operation,
   resourceType: ResourceType,
-): Need[] {
+): Permission[] {
   const denied = principalsOf(subject, rolesOf(table, subject))
     .flatMap(principal => [...table.acls.of(principal, resourceType)])
     .filter(({ permission }) => permission === 'DENY')

@@ -21,7 +21,7 @@ export function nodeUri({ kind, id }: NodeName): string {
 }
 
 /** Returns the alternative names that need no quotes. Hosts, addresses and the names of nodes are among them. */
-export function altNamesIn(altNames: string): { readonly type: string; readonly value: string }[] {
+export function parseAltNames(altNames: string): { readonly type: string; readonly value: string }[] {
   return Array.from(altNames.matchAll(ALT_NAME), ([, type, value]) => ({
     type: type!,
     value: value!,
@@ -30,7 +30,7 @@ export function altNamesIn(altNames: string): { readonly type: string; readonly 
 
 /** Returns the nodes that a certificate names. That of a machine names two. */
 export function nodesIn({ altNames }: Pick<CertificateNames, 'altNames'>): NodeName[] {
-  return altNamesIn(altNames).flatMap(({ type, value }) => {
+  return parseAltNames(altNames).flatMap(({ type, value }) => {
     const [, kind, id] = (Object.hasOwn(NODE_FORMS, type) && NODE_FORMS[type]!.exec(value)) || []
     return kind === undefined ? [] : { kind: kind as NodeKind, id: Number(id) }
   })
@@ -42,7 +42,7 @@ export function namesNode(names: Pick<CertificateNames, 'altNames'>, kind: NodeK
 }
 
 /** Null: the subject has no common name, or several. */
-export function commonNameIn(subject: string): string | null {
+export function parseCommonName(subject: string): string | null {
   const parts = subject.split('\n').flatMap(line => line.split(' + '))
   const [name, other] = parts.filter(part => part.startsWith('CN='))
   // Control characters are written as two hex digits.
@@ -59,7 +59,7 @@ const RULE = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)
 
 /** Reads Kafka's `ssl.principal.mapping.rules`. Null: the common name is the user. Throws if the text is no list of rules. */
 export function principalMapper(rules: string | null): PrincipalMapper {
-  const mapped = rules === null ? commonNameIn : byRules(rules)
+  const mapped = rules === null ? parseCommonName : byRules(rules)
   return names => {
     // Whoever takes over a node must not get the rights of a user that has the name of its machine.
     const name = nodesIn(names).length > 0 ? null : mapped(names.subject)

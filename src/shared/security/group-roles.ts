@@ -12,9 +12,9 @@ const LDAP_PIECE = /^\s*(cn|ou|dc|o|uid|l|st|c|street)\s*=/i
 const QUOTES = 'Put a group with commas in quotes: "GROUP"=ROLE'
 
 /** Throws if the text has something else than such pairs. */
-export function groupRolesIn(text: string): GroupRoles {
+export function parseGroupRoles(text: string): GroupRoles {
   const roles = new Map<string, string[]>()
-  for (const pair of pairsIn(text)) {
+  for (const pair of parsePairs(text)) {
     const [, quoted, group = quoted, role] = /^\s*(?:"([^"]+)"|(.*\S))\s*=\s*([^=]*?)\s*$/.exec(pair) ?? []
     const fault =
       role === undefined ? `expected GROUP=ROLE, got ${JSON.stringify(pair)}. ${QUOTES}` : roleNameFault(role)
@@ -25,7 +25,7 @@ export function groupRolesIn(text: string): GroupRoles {
 }
 
 /** Keeps an LDAP name together: of `CN=Platform,OU=Groups,DC=example=admin`, only the last piece has a role. */
-function pairsIn(text: string): string[] {
+function parsePairs(text: string): string[] {
   const pieces = text.match(PIECE)!.filter(piece => piece.trim() !== '')
   const hasRole = (piece: string): boolean => piece.replaceAll(/\\./g, '').split('=').length > 2
   const pairs: string[] = []

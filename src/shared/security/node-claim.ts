@@ -1,5 +1,5 @@
 import type { Caller, NodeName } from 'dmq-wire/security/caller'
-import type { Sender } from '../base/strangers.ts'
+import type { Sender } from '../base/foreign-nodes.ts'
 
 /** The header in which a node says which one it is. */
 export const CLAIM_HEADER = 'dmq-caller'
@@ -27,7 +27,7 @@ export function claimsOf(
 }
 
 /** Null: the header does not prove the cluster key. Nothing of it is parsed before. */
-export function claimIn(header: string, method: string, path: string, key: Key): Claim | null {
+export function parseClaim(header: string, method: string, path: string, key: Key): Claim | null {
   const [claim = '', proof = ''] = header.split('.', 2)
   return key.verify(proof, 'caller', method, path, claim)
     ? (JSON.parse(Buffer.from(claim, 'base64url').toString()) as Claim)

@@ -1,10 +1,10 @@
-import type { Need } from 'dmq-wire/security/acl'
+import type { Permission } from 'dmq-wire/security/acl'
 
 export const ADMIN = 'admin'
 
-type BuiltIn = { readonly purpose: string; readonly grants: (need: Need) => boolean }
+type BuiltIn = { readonly purpose: string; readonly grants: (need: Permission) => boolean }
 
-const ON_RECORDS: readonly Need['operation'][] = ['READ', 'WRITE', 'IDEMPOTENT_WRITE']
+const ON_RECORDS: readonly Permission['operation'][] = ['READ', 'WRITE', 'IDEMPOTENT_WRITE']
 
 /** Roles that need no ACLs. Any other role is a principal `Role:name`, and has what its ACLs give it. */
 export const BUILT_IN_ROLES: ReadonlyMap<string, BuiltIn> = new Map([
@@ -14,7 +14,7 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, BuiltIn> = new Map([
     {
       purpose: 'everything except reading and writing records, and changing users, ACLs and the mode',
       // To reset the offsets of a group is to READ it, and to abort a transaction is to WRITE it.
-      grants: ({ operation, resourceType }: Need) =>
+      grants: ({ operation, resourceType }: Permission) =>
         resourceType === 'GROUP' ||
         resourceType === 'TRANSACTIONAL_ID' ||
         (operation !== 'ADMINISTER' && !ON_RECORDS.includes(operation)),
@@ -24,7 +24,7 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, BuiltIn> = new Map([
     'viewer',
     {
       purpose: 'looking at everything except records',
-      grants: ({ operation }: Need) => operation === 'DESCRIBE' || operation === 'DESCRIBE_CONFIGS',
+      grants: ({ operation }: Permission) => operation === 'DESCRIBE' || operation === 'DESCRIBE_CONFIGS',
     },
   ],
 ])

@@ -53,7 +53,7 @@ type Served = {
   readonly end: () => void
 }
 
-/** Entry point of this room: logins and rights at one node. */
+/** Entry point of this module: logins and rights at one node. */
 export class Security implements AccessParts {
   readonly audit: Audit
   readonly authenticator: Authenticator

@@ -26,7 +26,7 @@ export function tokenText({ name, version, id, secret }: TokenText): string {
 }
 
 /** Null: the text is no token of ours. */
-export function tokenIn(text: string): TokenText | null {
+export function parseToken(text: string): TokenText | null {
   const [, name, version, id, secret] = FORM.exec(text) ?? []
   if (name === undefined) return null
   return {

@@ -3,7 +3,7 @@ import { type Origin, plainAddress } from 'dmq-wire/security/caller'
 import { hostFault, hostMatches, isNetwork } from './acl-host.ts'
 
 /** Reads addresses and networks with commas between them. Throws if the text has something else. */
-export function trustedProxiesIn(text: string): string[] {
+export function parseTrustedProxies(text: string): string[] {
   const proxies = text.split(/[\s,]+/).filter(one => one !== '')
   const wrong = proxies.find(one => one === EVERY || hostFault(one) !== null)
   if (wrong === undefined) return proxies

@@ -58,7 +58,7 @@ export type MatchesJson = (
 
 /** The same for a value that {@link parsedJson} has parsed. */
 export function jsonMatcherOf(where: string): MatchesJson {
-  const comparisons = comparisonsIn(where)
+  const comparisons = parseComparisons(where)
   return (json, isDecoded, quantities = []) =>
     comparisons.every(({ path, condition }, i) => {
       const found = fieldAt(json, path)
@@ -75,21 +75,21 @@ export function jsonMatcherOf(where: string): MatchesJson {
 
 /** Returns the path of each comparison. */
 export function pathsIn(where: string): Path[] {
-  return comparisonsIn(where).map(({ path }) => path)
+  return parseComparisons(where).map(({ path }) => path)
 }
 
-function comparisonsIn(where: string): Comparison[] {
+function parseComparisons(where: string): Comparison[] {
   const match = COMPARISON.exec(where)
   if (match === null) throw refusal(`cannot be read from ${JSON.stringify(where.trim())} on`)
   const [all, names, operator, source, and] = match as unknown as [string, string, ...(string | undefined)[]]
   const path = names
     .match(new RegExp(NAME, 'g'))!
-    .map(name => (name[0] === '"' ? (constantIn(name).value as string) : name))
-  const condition = operator === undefined ? null : { operator, constant: constantIn(source!) }
-  return [{ path, condition }, ...(and === undefined ? [] : comparisonsIn(where.slice(all.length)))]
+    .map(name => (name[0] === '"' ? (parseConstant(name).value as string) : name))
+  const condition = operator === undefined ? null : { operator, constant: parseConstant(source!) }
+  return [{ path, condition }, ...(and === undefined ? [] : parseComparisons(where.slice(all.length)))]
 }
 
-function constantIn(text: string): Constant {
+function parseConstant(text: string): Constant {
   const constant = constantOf(text)
   if (constant !== null) return constant
   throw refusal(`has ${text}, which is not a number, "text" in double quotes, true, false or null`)

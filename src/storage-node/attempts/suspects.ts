@@ -21,19 +21,19 @@ export function suspectLimitAfter(failed: number, rules: Pick<ShareRules, 'deliv
 }
 
 /** The suspects that a worker holds: their number, and the lowest of their limits. */
-export type HeldSuspects = { readonly count: number; readonly limit: number }
+export type LockedSuspects = { readonly count: number; readonly limit: number }
 
-export const NO_SUSPECTS: HeldSuspects = { count: 0, limit: NO_LIMIT }
+export const NO_SUSPECTS: LockedSuspects = { count: 0, limit: NO_LIMIT }
 /** Stands for a worker that is to get no suspect now. */
-export const NO_ROOM_FOR_SUSPECTS: HeldSuspects = { count: 0, limit: 0 }
+export const NO_CAPACITY_FOR_SUSPECTS: LockedSuspects = { count: 0, limit: 0 }
 
-export function together(some: HeldSuspects, others: HeldSuspects): HeldSuspects {
+export function together(some: LockedSuspects, others: LockedSuspects): LockedSuspects {
   return others.count === 0
     ? some
     : { count: some.count + others.count, limit: Math.min(some.limit, others.limit) }
 }
 
 /** Returns how many more suspects with this limit the worker may get. */
-export function roomFor(limit: number, held: HeldSuspects): number {
+export function capacityFor(limit: number, held: LockedSuspects): number {
   return Math.max(0, Math.min(limit, held.limit) - held.count)
 }

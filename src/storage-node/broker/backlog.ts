@@ -10,15 +10,15 @@ export type LogBacklog = {
 
 /** `end`: the reader sees the records before this offset. */
 export async function backlogFrom(
-  held: LocalPartition,
+  hosted: LocalPartition,
   next: number,
   end: number,
   now: number,
 ): Promise<LogBacklog> {
-  const first = await nextRecord(held, next, now)
-  const undecided = end < held.highWatermark ? await lagFrom(held, await nextRecord(held, end, now)) : 0
+  const first = await nextRecord(hosted, next, now)
+  const undecided = end < hosted.highWatermark ? await lagFrom(hosted, await nextRecord(hosted, end, now)) : 0
   const waitsForTransaction = undecided > 0
   if (first === null || first.offset >= end) return { unread: 0, ageMs: 0, waitsForTransaction }
-  const unread = Math.max(1, (await lagFrom(held, first)) - undecided)
-  return { unread, ageMs: Math.round(ageOf(held, first, now)), waitsForTransaction }
+  const unread = Math.max(1, (await lagFrom(hosted, first)) - undecided)
+  return { unread, ageMs: Math.round(ageOf(hosted, first, now)), waitsForTransaction }
 }

@@ -1,4 +1,4 @@
-import type { Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { ControllerRequests } from '../node/controller-requests.ts'
 import type { ChangedPartitions } from '../node/copy/changed-partitions.ts'
@@ -10,7 +10,7 @@ export type ClusterView = {
   readonly brokerEpoch: number | null
   readonly incarnationId: string
   readonly url: string
-  readonly strangers: Strangers
+  readonly strangers: ForeignNodes
   readonly image: Image
   readonly clusterId: string | null
   /** Grows with each `dmq recover`. */

@@ -30,7 +30,7 @@ export type RecordEvents = {
   compacted(event: LogOwner & { readonly before: number; readonly after: number }): void
   /** A compaction could not go on. It is tried again. */
   notCompacted(event: LogOwner & { readonly reason: string }): void
-  /** The logs of replicas that this node does not hold any more were deleted. */
+  /** The logs of replicas that this node does not host any more were deleted. */
   deleted(event: { readonly partitions: number }): void
   /** So many logs belong to no replica, and stay. The metadata has lost their partitions, or these went on without this disk. */
   kept(event: { readonly partitions: number; readonly cause: 'wentBack' | 'givenUp' }): void
@@ -50,7 +50,7 @@ export type ReplicationEvents = {
     readonly to: number
   }): void
   /** The log of a follower ends before tombstones or markers that its leader has removed. It is emptied, and copied from the start. */
-  copiedAnew(event: LogOwner & { readonly end: number; readonly deleteHorizon: number }): void
+  copiedAgain(event: LogOwner & { readonly end: number; readonly deleteHorizon: number }): void
   /** Something is wrong with the leader's records or its answer. The follower asks again, without end. */
   notCopied(event: {
     readonly leaderId: number

@@ -3,7 +3,7 @@ import { KEY_BYTES } from '../records/compaction/rewriter.ts'
 
 const MIB = 1024 * 1024
 
-/** Limits and delays of this room. The simulator draws small ones, so that short runs reach them all. */
+/** Limits and delays of this module. The simulator draws small ones, so that short runs reach them all. */
 export const BROKER_LIMITS = {
   /** A follower that has not been at the end of a log for this long leaves its ISR. Kafka's `replica.lag.time.max.ms`. */
   lagMs: 30_000,

@@ -42,7 +42,7 @@ export type Reached = (isReached: boolean) => void
 
 /**
  * A partition on this node, as handlers and coordinators see it. It answers with results, and they turn these into the
- * errors of the wire. The replica's state, its log and its producers stay in this room.
+ * errors of the wire. The replica's state, its log and its producers stay in this module.
  */
 export type LocalPartition = {
   readonly topicId: string

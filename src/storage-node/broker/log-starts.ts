@@ -2,7 +2,7 @@ import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import type { ClusterView } from './cluster-view.ts'
-import type { HeldPartition } from './held-partition.ts'
+import type { HostedPartition } from './hosted-partition.ts'
 import type { PeerRecords } from './repair/peer-records.ts'
 
 const ASK_AGAIN_MS = 60_000
@@ -10,7 +10,7 @@ const ASK_AGAIN_MS = 60_000
 export type LogStartsParts = {
   readonly clusterView: ClusterView
   readonly clock: Clock
-  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  readonly hosted: (topicId: string, partition: number) => HostedPartition | undefined
   readonly peerRecords: Pick<PeerRecords, 'startOf'>
 }
 
@@ -25,12 +25,12 @@ export class LogStarts {
 
   /** Returns an offset before which all records are deleted. It asks another leader for the next call. */
   of({ topic: name, partition: id }: TopicPartition): number {
-    const { clusterView, clock, held, peerRecords } = this.#parts
+    const { clusterView, clock, hosted, peerRecords } = this.#parts
     const topic = clusterView.image.topic(name)
     const row = topic?.rows[id]
     if (topic === undefined || row === undefined) return 0
     const { leader } = clusterView.image.partition(row)
-    if (leader === clusterView.brokerId) return held(topic.id, id)?.start ?? 0
+    if (leader === clusterView.brokerId) return hosted(topic.id, id)?.start ?? 0
 
     const ofTopic = this.#told.get(topic) ?? new Map()
     const told = ofTopic.get(id) ?? { start: 0, askedAt: Number.NEGATIVE_INFINITY }

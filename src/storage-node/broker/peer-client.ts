@@ -137,7 +137,7 @@ export class PeerClient {
     return this.#askIn(this.#slotsTo(brokerId)[kind], brokerId, message, request)
   }
 
-  /** Does the same for the room of keys. One queue gets only half of those slots, since it answers late while it loads. */
+  /** Does the same for the space of keys. One queue gets only half of those slots, since it answers late while it loads. */
   askForCapacity<Request extends { readonly topicId: string }, Response>(
     brokerId: number,
     message: PeerMessage<Request, Response>,

@@ -7,7 +7,7 @@ import type { PartitionLog } from '../records/partition-log.ts'
 import type { Records } from '../records/records.ts'
 import { ByPartition } from './by-partition.ts'
 import type { RecordEvents } from './events.ts'
-import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
+import { HostedPartition, type HostedPartitionParts } from './hosted-partition.ts'
 import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { deletedLogOf, type TracesParts } from './restores/traces.ts'
 import type { Tiers } from './tiers/tiers.ts'
@@ -26,10 +26,10 @@ export type ReplicasParts = TracesParts & {
   /** Called when some replicas have followed new metadata. */
   readonly changed: () => void
   /** Called when a replica has followed new metadata: its ISR may have to change. */
-  readonly followed: (held: HeldPartition) => void
-  /** {@link HeldPartitionParts.damaged} */
-  readonly damaged: (held: HeldPartition, reason: string) => void
-  readonly observer?: HeldPartitionParts['observer']
+  readonly followed: (hosted: HostedPartition) => void
+  /** {@link HostedPartitionParts.damaged} */
+  readonly damaged: (hosted: HostedPartition, reason: string) => void
+  readonly observer?: HostedPartitionParts['observer']
 }
 
 /**
@@ -38,7 +38,7 @@ export type ReplicasParts = TracesParts & {
  */
 export class Replicas {
   readonly #parts: ReplicasParts
-  readonly #held = new ByPartition<HeldPartition>()
+  readonly #hosted = new ByPartition<HostedPartition>()
   /** Logs that were on the disk, and that no replica has taken yet. */
   readonly #found = new ByPartition<PartitionLog>()
   #served = false
@@ -60,8 +60,8 @@ export class Replicas {
     }
   }
 
-  get all(): Iterable<HeldPartition> {
-    return this.#held
+  get all(): Iterable<HostedPartition> {
+    return this.#hosted
   }
 
   /** True while some replicas have not followed the newest metadata. */
@@ -75,13 +75,14 @@ export class Replicas {
     return clusterView.serves && !this.#isWorking && !this.#isCheckDue && keptLogs.isSaved
   }
 
-  of = (topicId: string, partition: number): HeldPartition | undefined => this.#held.get(topicId, partition)
+  of = (topicId: string, partition: number): HostedPartition | undefined =>
+    this.#hosted.get(topicId, partition)
 
   /** Returns the replica of a partition of the newest metadata. If the replica has not followed that yet, it does so now. */
-  current(partition: Partition): HeldPartition {
-    const held = this.of(partition.topicId, partition.id)
-    const isCurrent = held?.replica.partition.partitionEpoch === partition.partitionEpoch
-    return isCurrent && held.replica.isLeader ? held : this.#follow(partition)
+  current(partition: Partition): HostedPartition {
+    const hosted = this.of(partition.topicId, partition.id)
+    const isCurrent = hosted?.replica.partition.partitionEpoch === partition.partitionEpoch
+    return isCurrent && hosted.replica.isLeader ? hosted : this.#follow(partition)
   }
 
   /** Called when the copy of the metadata has changed, or this process may serve now. */
@@ -114,7 +115,7 @@ export class Replicas {
 
   *#lookAtAll(): Generator<void> {
     const { image, brokerId } = this.#parts.clusterView
-    for (const topicId of new Set([...this.#held.topicIds, ...this.#found.topicIds]))
+    for (const topicId of new Set([...this.#hosted.topicIds, ...this.#found.topicIds]))
       yield* this.#lookAtTopic(topicId)
     for (const row of image.rowsWithReplicaOn(brokerId)) yield this.#lookAtRow(row)
     if (this.#isCheckDue && this.#parts.clusterView.serves) this.#checked()
@@ -131,7 +132,7 @@ export class Replicas {
 
   /** Looks at all replicas of a topic on this node. Deletes those that the metadata does not have here. */
   *#lookAtTopic(topicId: string): Generator<void> {
-    for (const id of [...this.#held.idsOf(topicId), ...this.#found.idsOf(topicId)])
+    for (const id of [...this.#hosted.idsOf(topicId), ...this.#found.idsOf(topicId)])
       yield this.#deleteIfGone(topicId, id)
   }
 
@@ -143,35 +144,35 @@ export class Replicas {
     else this.#deleteIfGone(partition.topicId, partition.id)
   }
 
-  #follow(partition: Partition): HeldPartition {
+  #follow(partition: Partition): HostedPartition {
     const { clusterView, clock } = this.#parts
-    const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
-    held.inSyncOffsets = clusterView.serves ? inSyncOffsets(held.inSyncOffsets, partition, held) : null
+    const hosted = this.of(partition.topicId, partition.id) ?? this.#host(partition)
+    hosted.inSyncOffsets = clusterView.serves ? inSyncOffsets(hosted.inSyncOffsets, partition, hosted) : null
     // The replica is looked at again when its log has been cut.
-    if (held.isTruncating) return held
-    const mayLead = this.#parts.tiers.follow(held, partition)
-    held.follow(partition, clusterView.image, clusterView.serves && mayLead, clock.monotonic())
-    this.#fetch(held, partition.leader)
-    this.#parts.followed(held)
-    return held
+    if (hosted.isTruncating) return hosted
+    const mayLead = this.#parts.tiers.follow(hosted, partition)
+    hosted.follow(partition, clusterView.image, clusterView.serves && mayLead, clock.monotonic())
+    this.#fetch(hosted, partition.leader)
+    this.#parts.followed(hosted)
+    return hosted
   }
 
-  #hold(partition: Partition): HeldPartition {
+  #host(partition: Partition): HostedPartition {
     const { topicId, id } = partition
     const { records, clusterView, clock, expiryClock, damaged, observer } = this.#parts
     const log = this.#found.get(topicId, id) ?? this.#takeBackIfAwaited(partition)
     this.#found.delete(topicId, id)
 
     const truncated = (): void => this.#lookAgain(topicId, id)
-    const held = new HeldPartition(
+    const hosted = new HostedPartition(
       { records, brokerId: clusterView.brokerId, clock, expiryClock, truncated, damaged, observer },
       partition,
       log,
     )
-    this.#held.set(topicId, id, held)
+    this.#hosted.set(topicId, id, hosted)
     if (log !== null && log.segments.damaged.length > 0)
-      damaged(held, 'a segment was found damaged before this start')
-    return held
+      damaged(hosted, 'a segment was found damaged before this start')
+    return hosted
   }
 
   /** The controller makes this node a replica of a waiting partition if its kept log is the longest. Any other move begins a new log. */
@@ -185,17 +186,17 @@ export class Replicas {
 
   #lookAgain(topicId: string, id: number): void {
     const row = this.#parts.clusterView.image.topicById(topicId)?.rows[id]
-    if (row !== undefined && this.#held.get(topicId, id) !== undefined) this.#lookAtRow(row)
+    if (row !== undefined && this.#hosted.get(topicId, id) !== undefined) this.#lookAtRow(row)
   }
 
   /** Sets where the records come from: followers copy them from the leader, the leader gets them from producers. */
-  #fetch(held: HeldPartition, leader: number | null): void {
+  #fetch(hosted: HostedPartition, leader: number | null): void {
     const { clusterView, fetcherOf } = this.#parts
     const follows = clusterView.serves && leader !== null && leader !== clusterView.brokerId
     const fetcher = follows ? fetcherOf(leader) : null
-    if (held.fetcher !== fetcher) held.fetcher?.forget(held)
-    held.fetcher = fetcher
-    fetcher?.follow(held)
+    if (hosted.fetcher !== fetcher) hosted.fetcher?.forget(hosted)
+    hosted.fetcher = fetcher
+    fetcher?.follow(hosted)
   }
 
   #deleteIfGone(topicId: string, id: number): void {
@@ -205,15 +206,15 @@ export class Replicas {
     const partition = row === undefined ? null : image.partition(row)
     if (!serves || partition?.replicas.includes(brokerId)) return
 
-    const held = this.of(topicId, id)
+    const hosted = this.of(topicId, id)
     const inSync =
-      held && partition ? inSyncOffsets(held.inSyncOffsets, partition, held) : held?.inSyncOffsets
+      hosted && partition ? inSyncOffsets(hosted.inSyncOffsets, partition, hosted) : hosted?.inSyncOffsets
     const log = this.#release(topicId, id)
     const mayBeNeeded = this.#isCheckDue || (partition !== null && awaitsReplicas(image, partition))
     if (log !== undefined && log.durableEnd > 0 && mayBeNeeded) return keptLogs.add(log)
 
     // After a move, the note of an empty log proves that there was nothing to lose.
-    const isNoted = !mayBeNeeded && (log !== undefined || (held !== undefined && partition !== null))
+    const isNoted = !mayBeNeeded && (log !== undefined || (hosted !== undefined && partition !== null))
     const { recoveredAt = 0 } = image.cluster
     const noted =
       isNoted &&
@@ -232,20 +233,20 @@ export class Replicas {
 
   /** Ends the replica of a partition. Returns its log; undefined: it has none. */
   #release(topicId: string, id: number): PartitionLog | undefined {
-    const held = this.#held.get(topicId, id)
+    const hosted = this.#hosted.get(topicId, id)
     const log = this.#logOf(topicId, id)
-    this.#held.delete(topicId, id)
+    this.#hosted.delete(topicId, id)
     this.#found.delete(topicId, id)
 
-    held?.fetcher?.forget(held)
-    held?.resign()
-    if (held !== undefined) this.#parts.tiers.release(held)
+    hosted?.fetcher?.forget(hosted)
+    hosted?.resign()
+    if (hosted !== undefined) this.#parts.tiers.release(hosted)
     return log
   }
 
   #logOf(topicId: string, id: number): PartitionLog | undefined {
-    const held = this.#held.get(topicId, id)
-    return held?.hasLog === true ? held.log : this.#found.get(topicId, id)
+    const hosted = this.#hosted.get(topicId, id)
+    return hosted?.hasLog === true ? hosted.log : this.#found.get(topicId, id)
   }
 
   /**

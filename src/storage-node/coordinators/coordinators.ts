@@ -53,7 +53,7 @@ export type Coordinators = {
   stop(): void
 }
 
-/** Entry point of this room: puts the coordinators of a storage node together, and lets them answer other nodes. */
+/** Entry point of this module: puts the coordinators of a storage node together, and lets them answer other nodes. */
 export function startCoordinators(options: CoordinatorsOptions, parts: CoordinatorsParts): Coordinators {
   const { groupDelayMs, groupHeartbeatMs, logBytesMin, lostLookMs } = options
   const { broker, clock, uuid, createTopic } = parts

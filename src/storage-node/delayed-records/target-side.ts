@@ -22,46 +22,51 @@ const NOT_NOW: Settled = { result: UNKNOWN, offset: -1 }
 export function serveTargets(broker: Broker): void {
   const ledOf = ({ topicId, partition }: Pick<Asked, 'topicId' | 'partition'>): LocalPartition | null => {
     const led = broker.led(broker.clusterView.image.topicById(topicId), partition)
-    return 'refused' in led ? null : led.held
+    return 'refused' in led ? null : led.hosted
   }
   broker.peers.serve(messages.showTargetEnd, async asked => ({ end: ledOf(asked)?.highWatermark ?? -1 }))
   broker.peers.serve(messages.settleBatch, async asked => {
-    const held = ledOf(asked)
-    return held === null ? NOT_NOW : settle(broker, held, asked)
+    const hosted = ledOf(asked)
+    return hosted === null ? NOT_NOW : settle(broker, hosted, asked)
   })
 }
 
-async function settle(broker: Broker, held: LocalPartition, asked: Asked): Promise<Settled> {
+async function settle(broker: Broker, hosted: LocalPartition, asked: Asked): Promise<Settled> {
   const { producerId, producerEpoch } = asked
-  const { leaderEpoch } = held
+  const { leaderEpoch } = hosted
   // A partition forgets a producer after a day, and sooner if it has too many. It forgets a batch when a deposed leader has fenced a
   // later one. Its log still tells.
-  const { epoch } = held.producerStatus(producerId)
+  const { epoch } = hosted.producerStatus(producerId)
   const isForgotten = epoch < 0 || epoch > producerEpoch + 1
-  const found = isForgotten ? await search(broker, held, asked) : null
-  if (!held.isLeader || held.leaderEpoch !== leaderEpoch) return NOT_NOW
+  const found = isForgotten ? await search(broker, hosted, asked) : null
+  if (!hosted.isLeader || hosted.leaderEpoch !== leaderEpoch) return NOT_NOW
   if (found !== null && found.result !== 'appended') return found
 
   // The batch may have arrived during the search. From here to the fence nothing else is appended.
-  const offset = found?.offset ?? held.firstOffsetOf(producerId, producerEpoch)
+  const offset = found?.offset ?? hosted.firstOffsetOf(producerId, producerEpoch)
   if (offset !== null)
-    return (await isCommitted(broker, held, offset + 1)) ? { result: 'appended', offset } : NOT_NOW
+    return (await isCommitted(broker, hosted, offset + 1)) ? { result: 'appended', offset } : NOT_NOW
   if (broker.writeFault !== null) return NOT_NOW
   // The marker of an aborted transaction fences the epochs before its own, at every later leader too. No consumer gets it.
   const fence = { producerId, producerEpoch: producerEpoch + 1, coordinatorEpoch: 0, isCommitted: false }
-  const fenced = held.appendAsLeader(markerBatch(fence, broker.clock.epoch()))
-  const isFenced = fenced.kind === 'appended' && (await isCommitted(broker, held, fenced.endOffset))
+  const fenced = hosted.appendAsLeader(markerBatch(fence, broker.clock.epoch()))
+  const isFenced = fenced.kind === 'appended' && (await isCommitted(broker, hosted, fenced.endOffset))
   return isFenced ? { result: 'fenced', offset: -1 } : NOT_NOW
 }
 
 /** Null: the log does not have the batch. */
-async function search({ clock }: Broker, held: LocalPartition, asked: Asked): Promise<Settled | null> {
-  const { end, highWatermark } = held
+async function search({ clock }: Broker, hosted: LocalPartition, asked: Asked): Promise<Settled | null> {
+  const { end, highWatermark } = hosted
   let offset = asked.fromOffset
   for (let reads = 0; reads < SEARCH.reads; reads++) {
-    offset = Math.max(offset, held.start)
+    offset = Math.max(offset, hosted.start)
     if (offset >= end) return null
-    const read = await held.readNow({ offset, bytesMax: SEARCH.bytesEach, upTo: 'logEnd', passesGaps: true })
+    const read = await hosted.readNow({
+      offset,
+      bytesMax: SEARCH.bytesEach,
+      upTo: 'logEnd',
+      passesGaps: true,
+    })
     if (read.kind === 'later' && (await isLoadedSoon(read, clock))) continue
     if (read.kind !== 'records') break
     for (const batch of read.batches) {
@@ -77,7 +82,7 @@ async function search({ clock }: Broker, held: LocalPartition, asked: Asked): Pr
   return { result: 'searching', offset: Math.max(asked.fromOffset, Math.min(offset, highWatermark)) }
 }
 
-function isCommitted({ clock }: Broker, held: LocalPartition, end: number): Promise<boolean> {
-  const committing = new Promise<boolean>(resolve => held.whenCommitted(end, resolve))
+function isCommitted({ clock }: Broker, hosted: LocalPartition, end: number): Promise<boolean> {
+  const committing = new Promise<boolean>(resolve => hosted.whenCommitted(end, resolve))
   return within(committing, timeoutOf(clock, COMMIT_TIMEOUT_MS), clock, false)
 }

@@ -28,7 +28,7 @@ export class BatchCache {
   }
 
   /** Evicts the oldest entries but this one, until the others fit. */
-  makeRoom(kept: Cached): void {
+  makeSpace(kept: Cached): void {
     for (const oldest of this.#entries) {
       if (this.#bytes <= this.#bytesMax) break
       if (oldest !== kept) oldest.evict()

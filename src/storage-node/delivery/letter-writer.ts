@@ -1,6 +1,6 @@
 import { isLetterTopicDue, letterTopicFault } from '../../shared/metadata/dead-letter-topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
-import { isLetterHeader, LETTER_HEADERS } from '../../shared/protocol/kafka/dead-letter.ts'
+import { DEAD_LETTER_HEADERS, isDeadLetterHeader } from '../../shared/protocol/kafka/dead-letter.ts'
 import { BATCH_HEADER_BYTES } from '../../shared/protocol/kafka/record-batch.ts'
 import {
   batchWith,
@@ -19,9 +19,9 @@ const RECORD_OVERHEAD = 32
 export type Produce = (topic: string, partition: number, batch: Buffer) => Promise<string | null>
 
 /** The headers of a dead letter, in their order. */
-export type Death = Readonly<Record<Exclude<keyof typeof LETTER_HEADERS, 'omitted'>, string | number>>
+export type Death = Readonly<Record<Exclude<keyof typeof DEAD_LETTER_HEADERS, 'omitted'>, string | number>>
 
-export type LetterWriterParts = {
+export type DeadLetterWriterParts = {
   readonly broker: Broker
   readonly produce: Produce
   /** Creates a topic that takes dead letters. Resolves when that was tried. */
@@ -29,12 +29,12 @@ export type LetterWriterParts = {
 }
 
 /** Writes dead letters, for share groups and for queues. */
-export class LetterWriter {
-  readonly #parts: LetterWriterParts
+export class DeadLetterWriter {
+  readonly #parts: DeadLetterWriterParts
   /** Each batch goes to the next partition, so one without a leader holds nothing up. */
   #turn = 0
 
-  constructor(parts: LetterWriterParts) {
+  constructor(parts: DeadLetterWriterParts) {
     this.#parts = parts
   }
 
@@ -61,7 +61,7 @@ export class LetterWriter {
 }
 
 /** Gathers the letters of one batch. */
-export class LetterBatch<Key> {
+export class DeadLetterBatch<Key> {
   readonly letters = new Map<Key, KeyAndValue>()
   readonly #bytesMax: number
   #bytes = 0
@@ -81,8 +81,8 @@ export class LetterBatch<Key> {
   }
 }
 
-function header(name: keyof typeof LETTER_HEADERS, value: string | number): Header {
-  return { name: LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
+function header(name: keyof typeof DEAD_LETTER_HEADERS, value: string | number): Header {
+  return { name: DEAD_LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
 }
 
 function letterOf(
@@ -100,7 +100,7 @@ function letterOf(
   if (typeof record === 'string') return bare(record)
 
   const { key, value, headers: original = [] } = record
-  const headers = [...original.filter(one => !isLetterHeader(one)), ...own]
+  const headers = [...original.filter(one => !isDeadLetterHeader(one)), ...own]
   const whole = { key, value, headers }
   if (contentBytes(whole) <= bytesMax) return whole
   const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes. Until retention takes it, the value is in ${topic}-${partition} at offset ${offset}`

@@ -54,7 +54,7 @@ type Span = Cached & {
 
 /** Reads the log of one share partition. */
 export class RecordReader {
-  readonly #held: LocalPartition
+  readonly #hosted: LocalPartition
   readonly #cache: BatchCache
   /** In the order of their offsets. None overlaps another. */
   readonly #spans: Span[] = []
@@ -63,20 +63,20 @@ export class RecordReader {
   readonly upTo: ReadLimit
   #isClosed = false
 
-  constructor(held: LocalPartition, cache: BatchCache, readsCommitted: boolean) {
-    this.#held = held
+  constructor(hosted: LocalPartition, cache: BatchCache, readsCommitted: boolean) {
+    this.#hosted = hosted
     this.#cache = cache
     this.upTo = readsCommitted ? 'lastStableOffset' : 'highWatermark'
   }
 
   /** The group sees the records before this offset. */
   get end(): number {
-    return this.#held.offsetOf(this.upTo)
+    return this.#hosted.offsetOf(this.upTo)
   }
 
   /** Returns the piece with this offset, if that needs no read. `needsBatch`: an excerpt will not do. */
   known(offset: number, needsBatch = false): Piece | undefined {
-    const { start } = this.#held
+    const { start } = this.#hosted
     if (offset < start) return { first: offset, end: start, batch: null, isDeleted: true }
     const span = this.#spanAt(offset)
     if (span === undefined) return undefined
@@ -93,7 +93,7 @@ export class RecordReader {
   fromMemory(offset: number): Piece | undefined {
     const pieces: Piece[] = []
     let bytes = 0
-    for (const batch of this.#held.readFromMemory(offset, READ_BYTES.sequential)) {
+    for (const batch of this.#hosted.readFromMemory(offset, READ_BYTES.sequential)) {
       const first = baseOffsetOf(batch)
       const followsOn = pieces.length === 0 ? first <= offset : first === pieces.at(-1)!.end
       if (!followsOn || isTransactional(batch) || isControl(batch) || recordCountOf(batch) === 0) break
@@ -141,11 +141,11 @@ export class RecordReader {
 
   async #read(offset: number, access: Access, needsBatch: boolean): Promise<Piece | Later | null> {
     const { end, upTo } = this
-    const { leaderEpoch } = this.#held
+    const { leaderEpoch } = this.#hosted
     if (offset >= end) return null
-    const found = await this.#held.readNow({ offset, bytesMax: READ_BYTES[access], upTo }).catch(() => null)
+    const found = await this.#hosted.readNow({ offset, bytesMax: READ_BYTES[access], upTo }).catch(() => null)
     // A log that this node leads no more may have been truncated, which looks like a gap.
-    if (this.#isClosed || !this.#held.isLeader || this.#held.leaderEpoch !== leaderEpoch) return null
+    if (this.#isClosed || !this.#hosted.isLeader || this.#hosted.leaderEpoch !== leaderEpoch) return null
     if (found?.kind === 'later') return found
     if (found?.kind !== 'records') return this.known(offset, needsBatch) ?? null
 
@@ -186,7 +186,7 @@ export class RecordReader {
     )
     if (access === 'sequential' && this.#sequential.add(span).size > SEQUENTIAL_SPANS_MAX)
       this.#drop(this.#sequential.values().next().value!)
-    this.#cache.makeRoom(span)
+    this.#cache.makeSpace(span)
     return this.known(offset)!
   }
 
@@ -256,7 +256,7 @@ export class RecordReader {
     const unpacked = opened.bytes === batch.length ? 0 : opened.bytes
     span.openedBytes += unpacked + OBJECT_BYTES + recordCountOf(batch)
     this.#cache.count(span, span.openedBytes - before)
-    this.#cache.makeRoom(span)
+    this.#cache.makeSpace(span)
   }
 
   close(): void {

@@ -6,13 +6,13 @@ import type { QuorumView } from '../../shared/protocol/rest/raft-schemas.ts'
 import type { Access } from '../../shared/security/access.ts'
 import type { Security } from '../../shared/security/security.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { LedFigures } from '../broker/led-figures.ts'
+import type { LeaderFigures } from '../broker/leader-figures.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
 import type { ProducerIds } from '../coordinators/producer-ids.ts'
 import type { MarkerWriter } from '../coordinators/transactions/marker-writer.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
 import type { WriteCheck } from '../coordinators/transactions/write-check.ts'
-import type { Schedules } from '../jobs/leader/schedules.ts'
+import type { QueueLogs } from '../jobs/leader/queue-logs.ts'
 import type { ControllerRequests } from '../node/controller-requests.ts'
 import type { Registry } from '../registry/registry.ts'
 import type { ShareLeaders } from '../share-groups/share-leaders.ts'
@@ -32,7 +32,7 @@ export type KafkaContext = {
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
   readonly delivery: ShareLeaders
-  readonly schedules: Schedules
+  readonly schedules: QueueLogs
   readonly cursorOf: Jobs['cursorOf']
   readonly transactions: TransactionCoordinator
   readonly writeCheck: WriteCheck
@@ -58,7 +58,7 @@ export type KafkaContext = {
   readonly leaders: () => Pick<LeaderClient, 'leaderOf' | 'ask'>
   readonly refusedBatches: RefusedBatches
   /** Left out: nobody asks what is read. */
-  readonly figures?: Pick<LedFigures, 'countFetched'> | undefined
+  readonly figures?: Pick<LeaderFigures, 'countFetched'> | undefined
 }
 
 /** Version of a request, and the client that sent it. */

@@ -80,7 +80,7 @@ export class KafkaApi {
   readonly #logins = new WeakMap<Client, Login>()
   readonly #contexts = new WeakMap<Access, KafkaContext>()
   readonly #loginParts: LoginParts
-  readonly #stranger: Access
+  readonly #unauthenticated: Access
 
   constructor(
     context: KafkaContext,
@@ -93,7 +93,7 @@ export class KafkaApi {
     this.#onBug = onBug
     this.#gate = gate
     this.#loginParts = { ...login, security, clock: broker.clock }
-    this.#stranger = security.accessOf(anonymousAt({ listener: '', address: '', isEncrypted: false }))
+    this.#unauthenticated = security.accessOf(anonymousAt({ listener: '', address: '', isEncrypted: false }))
   }
 
   /** `passedOn`: the caller for which another node sends the requests of this client. */
@@ -150,7 +150,7 @@ export class KafkaApi {
           `it sent ${name}; versions ${min} to ${found.api.versions.max} are served. Upgrade the client, or let it ask for the versions`,
         )
 
-      const access = (header.key === apiVersions.key ? login.access : login.use()) ?? this.#stranger
+      const access = (header.key === apiVersions.key ? login.access : login.use()) ?? this.#unauthenticated
       const { version } = header
       const handled =
         version < found.api.versions.min || version > found.api.versions.max

@@ -1,5 +1,5 @@
-import type { Need, Operation, ResourceType } from 'dmq-wire/security/acl'
-import { needText, onTopic } from 'dmq-wire/security/acl'
+import type { Operation, Permission, ResourceType } from 'dmq-wire/security/acl'
+import { onTopic, permissionText } from 'dmq-wire/security/acl'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { AnyApi, ApiError, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
@@ -25,7 +25,7 @@ export type Guard<A extends AnyApi> = (
 ) => Answer<ResponseOf<A>> | Promise<Answer<ResponseOf<A>>>
 
 /** For a handler that shows only what every client needs. */
-export const NO_RIGHT = 'no right'
+export const NO_PERMISSION = 'no right'
 /** For a handler that must ask `call.access` itself, while it works. */
 export const IN_HANDLER = 'in the handler'
 
@@ -33,11 +33,11 @@ type ListName<M> = { [K in keyof M]-?: M[K] extends readonly unknown[] ? K : nev
 type ItemOf<L> = L extends readonly (infer Item)[] ? Item : never
 
 /** Each item of one list of the request needs a right of its own. The handler gets the items that are allowed. */
-export type ItemRights<A extends AnyApi> = {
+export type ItemPermissions<A extends AnyApi> = {
   [K in ListName<RequestOf<A>>]: {
     readonly each: K
     /** Null: the item needs none, or the handler has the answer. */
-    readonly need: (item: ItemOf<RequestOf<A>[K]>, guarding: Guarding<A>) => Need | null
+    readonly need: (item: ItemOf<RequestOf<A>[K]>, guarding: Guarding<A>) => Permission | null
     /** The list of the response that has the answers for the items. */
     readonly answeredIn: ListName<ResponseOf<A>>
     /** True where Kafka answers the refused items before the others. */
@@ -46,15 +46,15 @@ export type ItemRights<A extends AnyApi> = {
 }[ListName<RequestOf<A>>]
 
 /**
- * The rights that an API needs. With a {@link Need}, or with `needs`, a request is allowed or refused as a whole. What
+ * The rights that an API needs. With a {@link Permission}, or with `needs`, a request is allowed or refused as a whole. What
  * is refused gets the refusal of the API's table. A {@link Guard} is for rules that none of the other forms can say.
  */
 export type Rights<A extends AnyApi> =
-  | typeof NO_RIGHT
+  | typeof NO_PERMISSION
   | typeof IN_HANDLER
-  | Need
-  | { readonly needs: (request: RequestOf<A>) => readonly Need[] }
-  | ItemRights<A>
+  | Permission
+  | { readonly needs: (request: RequestOf<A>) => readonly Permission[] }
+  | ItemPermissions<A>
   | Guard<A>
 
 /** Null: nothing stands before the handler. */
@@ -70,7 +70,7 @@ export function guardOf<A extends AnyApi>(rights: Rights<A>): Guard<A> | null {
 export function guardWhole<A extends AnyApi>(
   request: RequestOf<A>,
   guarding: Guarding<A>,
-  needs: readonly Need[],
+  needs: readonly Permission[],
 ): ResponseOf<A> | Promise<ResponseOf<A>> {
   const refusal = lacking(guarding.access, needs)
   return refusal === null ? guarding.handle(request) : refused(request, guarding, refusal)
@@ -80,7 +80,7 @@ export function guardWhole<A extends AnyApi>(
 export async function guardItems<A extends AnyApi>(
   request: RequestOf<A>,
   guarding: Guarding<A>,
-  { each, need, answeredIn, refusedFirst }: NoInfer<ItemRights<A>>,
+  { each, need, answeredIn, refusedFirst }: NoInfer<ItemPermissions<A>>,
 ): Promise<ResponseOf<A>> {
   const items = request[each] as readonly never[]
   const { allowed, denied } = split(guarding.access, items, item => need(item, guarding))
@@ -120,15 +120,15 @@ const CODES: Readonly<Partial<Record<ResourceType, number>>> = {
   TRANSACTIONAL_ID: KAFKA_ERRORS.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 }
 
-export function refusalOf(need: Need): ApiError {
+export function refusalOf(need: Permission): ApiError {
   return {
     errorCode: CODES[need.resourceType] ?? KAFKA_ERRORS.CLUSTER_AUTHORIZATION_FAILED,
-    errorMessage: `the client lacks the right ${needText(need)}; dmq explain access tells an administrator why`,
+    errorMessage: `the client lacks the right ${permissionText(need)}; dmq explain access tells an administrator why`,
   }
 }
 
 /** Returns the refusal for the first of these rights that the caller lacks; null: it has all. */
-export function lacking(access: Access, needs: readonly Need[]): ApiError | null {
+export function lacking(access: Access, needs: readonly Permission[]): ApiError | null {
   const need = needs.find(one => !access.may(one))
   return need === undefined ? null : refusalOf(need)
 }
@@ -139,7 +139,7 @@ type Denied<T> = { readonly item: T; readonly refusal: ApiError }
 export function split<T>(
   access: Access,
   items: readonly T[],
-  needOf: (item: T) => Need | null,
+  needOf: (item: T) => Permission | null,
 ): { readonly allowed: T[]; readonly denied: Denied<T>[] } {
   const allowed: T[] = []
   const denied: Denied<T>[] = []
@@ -152,7 +152,7 @@ export function split<T>(
 }
 
 /** Returns the right on a topic that is given by name or by id. Null: no topic has the id. */
-export function onNamedTopic(operation: Operation, image: Image, named: NamedTopic): Need | null {
+export function onNamedTopic(operation: Operation, image: Image, named: NamedTopic): Permission | null {
   const name = isById(named) ? topicIn(image, named)?.name : named.name
   return name === undefined ? null : onTopic(operation, name)
 }

@@ -42,7 +42,7 @@ import { handleFetch } from './records/fetch.ts'
 import { handleListOffsets } from './records/list-offsets.ts'
 import { handleOffsetForLeaderEpoch } from './records/offset-for-leader-epoch.ts'
 import { handleProduce } from './records/produce.ts'
-import { NO_RIGHT } from './rights.ts'
+import { NO_PERMISSION } from './rights.ts'
 import { handleCreateAcls, handleDeleteAcls, handleDescribeAcls } from './security/acls.ts'
 import {
   handleAlterUserScramCredentials,
@@ -70,7 +70,7 @@ import { handleWriteTxnMarkers } from './transactions/write-txn-markers.ts'
 
 const handleApiVersions = handler(
   apiVersions,
-  NO_RIGHT,
+  NO_PERMISSION,
   ({ broker: { clusterView } }, { clusterId = null, nodeId = -1 }) => {
     const answer = {
       apiKeys: LISTED.map(({ api }) => rowOf(api)),

@@ -47,7 +47,7 @@ export class Throttle {
     return Math.ceil(until - now)
   }
 
-  /** Takes new quotas. All accounts begin anew: earlier usage was measured by limits that may have been far smaller. */
+  /** Takes new quotas. All accounts begin again: earlier usage was measured by limits that may have been far smaller. */
   #take(quotas: readonly Quota[]): void {
     this.#quotas = quotas
     this.#table = new QuotaTable(quotas)

@@ -27,7 +27,7 @@ export class KeyCheck {
   }
 
   /** This node has another key than the controller, and never had the right one. */
-  get isStranger(): boolean {
+  get isUnauthenticated(): boolean {
     return this.#finding === 'other' && !this.#wasSame
   }
 

@@ -45,7 +45,7 @@ export class LastRegistration {
   /** Null: no process was registered from this disk, or the file is damaged. */
   find(): KnownRegistration | null {
     const path = [this.#path, this.#oldPath].find(path => this.#disk.exists(path))
-    const found = path === undefined ? null : registrationIn(this.#disk.readFile(path))
+    const found = path === undefined ? null : parseRegistration(this.#disk.readFile(path))
     this.#served = found?.brokerEpoch ?? null
     this.#damaged = found?.damaged ?? []
     return found
@@ -86,7 +86,7 @@ export class LastRegistration {
 }
 
 /** Null: the file is damaged. */
-function registrationIn(bytes: Uint8Array): KnownRegistration | null {
+function parseRegistration(bytes: Uint8Array): KnownRegistration | null {
   try {
     const registration = JSON.parse(bytes.toString()) as KnownRegistration
     const { brokerEpoch } = registration

@@ -2,7 +2,7 @@ import { BoundedMap } from 'dmq-wire/base/bounded-map'
 import { DmqError } from 'dmq-wire/base/errors'
 import { withoutScheme } from 'dmq-wire/base/node-address'
 import { callNode } from 'dmq-wire/rest/client/call'
-import { type Sender, type Strangers, strangerName } from '../../shared/base/strangers.ts'
+import { type ForeignNodes, foreignNodeName, type Sender } from '../../shared/base/foreign-nodes.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -15,7 +15,7 @@ type Parts = {
   readonly metadataNodes: MetadataNodes
   readonly copy: MetadataCopy
   readonly learnedUrls: LearnedUrls
-  readonly strangers: Strangers
+  readonly strangers: ForeignNodes
   readonly clock: Pick<Clock, 'monotonic'>
 }
 
@@ -25,7 +25,7 @@ type Parts = {
  */
 type Verdict =
   | { readonly kind: 'vouched' | 'unknown' }
-  | { readonly kind: 'stranger' | 'replaced'; readonly reason: string }
+  | { readonly kind: 'foreign' | 'replaced'; readonly reason: string }
 
 const ASK_MS = 1_000
 /** Earlier processes stay known, since their requests may arrive late. */
@@ -86,9 +86,8 @@ export class MetadataSenders {
     this.#asking.set(incarnationId, asking)
     const verdict = await asking
     if (verdict.kind === 'replaced' && this.#mayHaveEnded(incarnationId))
-      throw new DmqError('NODE_NOT_RECOGNIZED', `${strangerName(sender)} is refused: ${verdict.reason}`)
-    if (verdict.kind === 'stranger' || verdict.kind === 'replaced')
-      throw this.#refusal(sender, verdict.reason)
+      throw new DmqError('NODE_NOT_RECOGNIZED', `${foreignNodeName(sender)} is refused: ${verdict.reason}`)
+    if (verdict.kind === 'foreign' || verdict.kind === 'replaced') throw this.#refusal(sender, verdict.reason)
     if (verdict.kind === 'unknown')
       throw new DmqError(
         'NODE_NOT_RECOGNIZED',
@@ -146,7 +145,7 @@ export class MetadataSenders {
 
     const { url } = sender
     if (isVouched()) return { kind: 'vouched' }
-    if (url === null || !urls.includes(url)) return { kind: 'stranger', reason: this.#unnamedText() }
+    if (url === null || !urls.includes(url)) return { kind: 'foreign', reason: this.#unnamedText() }
     return answered.has(url)
       ? { kind: 'replaced', reason: `another process answers at ${withoutScheme(url)}` }
       : { kind: 'unknown' }
@@ -174,6 +173,6 @@ export class MetadataSenders {
 
   #refusal(sender: Omit<Sender, 'clusterId'>, reason: string): DmqError {
     this.#parts.strangers.refused(sender, reason)
-    return new DmqError('NODE_NOT_RECOGNIZED', `${strangerName(sender)} is refused: ${reason}`)
+    return new DmqError('NODE_NOT_RECOGNIZED', `${foreignNodeName(sender)} is refused: ${reason}`)
   }
 }

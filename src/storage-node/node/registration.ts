@@ -35,7 +35,7 @@ export type Amendable = { readonly clusterId: string | null; readonly pairedMeta
 
 const TIMEOUT_MS = 3_000
 
-/** The registration of this process: made once, amended where something changed, made anew where it is lost. */
+/** The registration of this process: made once, amended where something changed, made again where it is lost. */
 export class Registration {
   readonly #options: RegistrationOptions
   readonly #http: Transport

@@ -1,4 +1,4 @@
-import type { Strangers } from '../../shared/base/strangers.ts'
+import type { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import type { Respond, SessionDialer } from '../../shared/io/session.ts'
@@ -26,8 +26,8 @@ export type StorageNodeParts = DiskWatchParts & {
   readonly disk: Disk
   readonly clock: Clock
   readonly events: BrokerEvents
-  /** Left out: strangers are refused without a log line. */
-  readonly strangers?: Strangers
+  /** Left out: foreign nodes are refused without a log line. */
+  readonly strangers?: ForeignNodes
   /** Copy that takes the metadata; a new one by default. */
   readonly copy?: MetadataCopy
   /** Keeps the last registration on disk. */

@@ -1,6 +1,6 @@
 import { DmqError, messageOf } from 'dmq-wire/base/errors'
 import { httpUrl } from 'dmq-wire/base/node-address'
-import { Strangers } from '../../shared/base/strangers.ts'
+import { ForeignNodes } from '../../shared/base/foreign-nodes.ts'
 import { sleep, type Timer } from '../../shared/io/clock.ts'
 import { SERVED_FROM, supports, whyBelowFloor } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
@@ -31,7 +31,7 @@ const LEAVE_MS_MAX = 5_000
 const LEAVE_AGAIN_MS = 100
 
 /**
- * Entry point of this room: a storage node. It finds the controller, registers, holds a session with it, heartbeats, and keeps
+ * Entry point of this module: a storage node. It finds the controller, registers, holds a session with it, heartbeats, and keeps
  * a copy of the metadata from pushes and pulls, in memory and on disk. One loop; pushes only change the copy, and wake the
  * loop when they leave a gap.
  */
@@ -48,7 +48,7 @@ export class StorageNode {
   readonly #heartbeats: Heartbeats
   /** Requests of this node's broker to the controller. */
   readonly controller: ControllerRequests
-  readonly strangers: Strangers
+  readonly strangers: ForeignNodes
   readonly metadataSenders: MetadataSenders
   readonly #puller: Puller
   readonly #disk: DiskWatch
@@ -80,7 +80,7 @@ export class StorageNode {
 
     this.strangers =
       parts.strangers ??
-      new Strangers(
+      new ForeignNodes(
         () => clock.epoch(),
         () => {},
       )
@@ -336,11 +336,11 @@ export class StorageNode {
   async #serve(url: string): Promise<void> {
     this.#pair()
     const amendable = { clusterId: this.#copy.clusterId, pairedMetadataServiceId: this.#pairing.pairedId }
-    if (await this.#isStranger(url)) return
+    if (await this.#isUnauthenticated(url)) return
     if (this.#registration.isDue(amendable)) await this.#registration.register(url, amendable)
 
     const answer = await this.#beat(url, false)
-    // This node was unregistered, or another process registered: the next turn registers anew.
+    // This node was unregistered, or another process registered: the next turn registers again.
     if (answer?.kind === 'forgotten') this.#registration.forget()
     if (answer?.kind !== 'heard') return
 
@@ -352,11 +352,11 @@ export class StorageNode {
   }
 
   /** Returns whether this node has another cluster key than the controller. If so, it neither registers nor sends heartbeats. */
-  async #isStranger(url: string): Promise<boolean> {
+  async #isUnauthenticated(url: string): Promise<boolean> {
     const { brokerId, incarnationId } = this
-    if (this.brokerEpoch === null || this.#key.isStranger)
+    if (this.brokerEpoch === null || this.#key.isUnauthenticated)
       await this.#key.ask(url, { brokerId, incarnationId, brokerEpoch: this.brokerEpoch ?? 0 })
-    return this.#key.isStranger
+    return this.#key.isUnauthenticated
   }
 
   /** Null while none is known. */

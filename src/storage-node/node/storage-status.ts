@@ -19,20 +19,20 @@ type LogStatus = {
 }
 
 /** The replicas of a broker, with its log of each. */
-export type HeldReplicas = {
+export type HostedReplicas = {
   readonly brokerId: number
   /** Null: the log has no record. */
   readonly logOf: (topicId: string, partition: number) => LogStatus | null
 }
 
 /** Returns `head` and the replicas of a broker as JSON text: as they are when its first part is asked for. */
-export function* statusText(head: object, image: Image, held: HeldReplicas): Generator<string> {
-  const { brokerId } = held
+export function* statusText(head: object, image: Image, hosted: HostedReplicas): Generator<string> {
+  const { brokerId } = hosted
   const rows = image.rowsWithReplicaOn(brokerId)
   const topicOf = image.captureNumberedTopics()
   const pinned = new PinnedImage(image)
   try {
-    yield* withList(head, 'partitions', replicaTexts(pinned, topicOf, rows, held))
+    yield* withList(head, 'partitions', replicaTexts(pinned, topicOf, rows, hosted))
   } finally {
     pinned.release()
   }
@@ -42,34 +42,34 @@ function* replicaTexts(
   pinned: PinnedImage,
   topicOf: (number: number) => Topic,
   rows: readonly number[],
-  held: HeldReplicas,
+  hosted: HostedReplicas,
 ): Generator<[string]> {
   for (const row of rows) {
     const { name: topic } = topicOf(pinned.topicNumber(row))
-    yield [JSON.stringify({ topic, ...roleOf(pinned.partition(row), held) })]
+    yield [JSON.stringify({ topic, ...roleOf(pinned.partition(row), hosted) })]
   }
 }
 
 /** Returns a page of the replicas of a broker, in the order of their rows. `next` leads to the next page; null: this is the last. */
 export function pageOf(
   image: Image,
-  held: HeldReplicas,
+  hosted: HostedReplicas,
   { after = -1, limit = PAGE_REPLICAS }: StoragePageQuery,
 ) {
-  const rows = image.rowsWithReplicaOn(held.brokerId)
+  const rows = image.rowsWithReplicaOn(hosted.brokerId)
   const first = lowerBound(rows.length, i => rows[i]! <= after)
   const page = rows.slice(first, first + limit)
 
   const partitions = page.map(row => {
     const partition = image.partition(row)
-    return { topic: image.topicById(partition.topicId)!.name, ...roleOf(partition, held) }
+    return { topic: image.topicById(partition.topicId)!.name, ...roleOf(partition, hosted) }
   })
   return { partitions, next: first + limit < rows.length ? page.at(-1)! : null }
 }
 
 /** Returns one replica, with its epochs and its log; null if the broker holds no replica of the partition. */
-export function partitionOf(image: Image, held: HeldReplicas, topic: string, id: number) {
-  const { brokerId, logOf } = held
+export function partitionOf(image: Image, hosted: HostedReplicas, topic: string, id: number) {
+  const { brokerId, logOf } = hosted
   const row = image.topic(topic)?.rows[id]
   const partition = row === undefined ? null : image.partition(row)
   if (partition === null || !partition.replicas.includes(brokerId)) return null
@@ -78,7 +78,7 @@ export function partitionOf(image: Image, held: HeldReplicas, topic: string, id:
   const { start, bytes, files } = logOf(partition.topicId, id) ?? { start: 0, bytes: 0, files: [] }
   return {
     topic,
-    ...roleOf(partition, held),
+    ...roleOf(partition, hosted),
     partitionEpoch,
     replicas,
     isr: membersOf(replicas, isr),
@@ -88,7 +88,7 @@ export function partitionOf(image: Image, held: HeldReplicas, topic: string, id:
   }
 }
 
-function roleOf({ topicId, id, leader, leaderEpoch }: Partition, { brokerId, logOf }: HeldReplicas) {
+function roleOf({ topicId, id, leader, leaderEpoch }: Partition, { brokerId, logOf }: HostedReplicas) {
   const role = leader === brokerId ? 'LEADER' : 'FOLLOWER'
   const { end: leo, highWatermark } = logOf(topicId, id) ?? { end: 0, highWatermark: 0 }
   return {

@@ -295,7 +295,7 @@ function newFollower(endThen: number, now: number): Follower {
 
 /**
  * True if a proposal is decided. Either the partition has changed since, by this proposal or otherwise, or a member was
- * removed or has registered anew.
+ * removed or has registered again.
  */
 function isOver({ partitionEpoch, members }: IsrProposal, partition: Partition, image: Image): boolean {
   if (partition.partitionEpoch > partitionEpoch) return true

@@ -6,7 +6,7 @@ export type EpochStart = { readonly epoch: number; readonly start: number }
 /** The end of an epoch: the offset after its last record. */
 export type EpochEnd = { readonly epoch: number; readonly end: number }
 
-/** So many epochs stay known whose records are all deleted. A follower whose last record is in an older one begins anew. */
+/** So many epochs stay known whose records are all deleted. A follower whose last record is in an older one begins again. */
 const DELETED_KEPT = 16
 
 /** The leader epochs of the records in a log. */

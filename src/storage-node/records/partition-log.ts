@@ -73,7 +73,7 @@ export class PartitionLog {
   readonly replacer: SegmentReplacer
   readonly recovery: LogRecovery
 
-  /** Called after each round that made something of this log durable. */
+  /** Called after each group commit that made something of this log durable. */
   onDurable: () => void = () => {}
 
   constructor(state: SavedLog, shared: SharedLogParts, folder: string) {
@@ -116,7 +116,7 @@ export class PartitionLog {
     return this.#content.logStart
   }
 
-  /** {@link LogContent.start} */
+  /** The local log start offset ({@link LogContent.start}). */
   get start(): number {
     return this.#content.start
   }
@@ -136,7 +136,7 @@ export class PartitionLog {
     return this.#content.durableEnd
   }
 
-  /** {@link LogContent.end} */
+  /** The log end offset ({@link LogContent.end}). */
   get end(): number {
     return this.#content.end
   }
@@ -280,7 +280,7 @@ export class PartitionLog {
     this.#content.changed()
   }
 
-  /** Notes that the records before this offset are durable, the last ones by this part of the journal. */
+  /** Notes that the records before `end` are durable. The last ones are in the journal file number `part`. */
   written(end: number, part: number): void {
     this.#content.tail.written(end - 1, part)
     this.#content.durableEnd = end

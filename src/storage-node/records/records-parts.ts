@@ -9,11 +9,11 @@ export type LogOwner = { readonly topicId: string; readonly partition: number }
 
 const MIB = 1024 * 1024
 
-/** Limits of this room. The simulator draws small ones, so that short runs reach them all. */
+/** Limits of this module. The simulator draws small ones, so that short runs reach them all. */
 export const RECORDS_LIMITS = {
   /** A segment grows to about this size. */
   segmentBytes: 1024 * MIB,
-  /** Sizes of a part of the journal. After a crash each is read in one piece. */
+  /** Sizes of a journal file. After a crash each is read in one piece. */
   partBytesMin: MIB,
   partBytesMax: 64 * MIB,
   /** Most bytes that may be in no segment yet, and so in memory. Producers wait while there are more. */
@@ -21,7 +21,7 @@ export const RECORDS_LIMITS = {
   /** Bytes that are written to the journal at a time, and from which on a log is written to its segment. */
   roundBytesMax: ROUND_BYTES_MAX,
   pieceBytes: PIECE_BYTES,
-  /** A log that brings so many bytes to one round goes past the journal. */
+  /** A log that brings so many bytes to one group commit goes past the journal. */
   placedBytesMin: 128 * 1024,
   /** Most files of logs that are open at once. */
   openFilesMax: 300,

@@ -33,19 +33,19 @@ import type { TieredEnd } from './tiered-end.ts'
 
 /** What has changed gets into a checkpoint after this time, even if the journal is far from full. */
 const CHECKPOINT_MS = 60_000
-/** While a checkpoint is under way, no more is flushed if the journal has so many parts. */
+/** While a checkpoint is under way, no more is flushed if the journal has so many files. */
 const PARTS_MAX = 4
-/** A part of the journal takes this share of the free space at most. */
+/** A journal file takes this share of the free space at most. */
 const FREE_SHARE = 1 / 16
 
 /**
- * Entry point of this room: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
+ * Entry point of this module: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
  * to a segment of their own log.
  *
  * ```
  *  checkpoint                            the format of the folder                         (format-file.ts)
  *  checkpoint.a, checkpoint.b            the state of every log, twice                    (sections.ts)
- *  journal/0000000007.journal            batches of all logs that are in no segment yet   (journal-part.ts, journal-frame.ts)
+ *  journal/0000000007.journal            batches of all logs that are in no segment yet   (journal-file.ts, journal-frame.ts)
  *  logs/<topic id>-3.12/00...0.log       batches of partition 3; 12 is the log's number   (segment.ts)
  *  logs/<topic id>-3.12/00...0.4.log     the same, rewritten by compaction                (compaction.ts)
  *  logs/<topic id>-3.12/00...0.index     offsets and times in that segment                (segment-index.ts)
@@ -63,7 +63,7 @@ export class Records {
   readonly #patience: Patience
   readonly #journal: Journal
   readonly #bypass: Bypass
-  readonly #beforeRound: (() => void)[] = []
+  readonly #beforeGroupCommit: (() => void)[] = []
   readonly #flusher: SegmentFlusher
   readonly #checkpointer: Checkpointer
   readonly #renewals: Renewals
@@ -130,7 +130,7 @@ export class Records {
       folder: join(folder, 'journal'),
       partBytesMax: () => Math.min(limits.partBytesMax, FREE_SHARE * freeBytes()),
       beforeRound: () => {
-        for (const append of this.#beforeRound) append()
+        for (const append of this.#beforeGroupCommit) append()
         this.#bypass.release()
       },
       written: (entries: readonly JournalEntry[], part: number) => this.#written(entries, part),
@@ -231,7 +231,7 @@ export class Records {
 
   /** Calls back each time just before the journal syncs. What the callback appends shares that sync. */
   beforeEachSync(append: () => void): void {
-    this.#beforeRound.push(append)
+    this.#beforeGroupCommit.push(append)
   }
 
   get logs(): Iterable<PartitionLog> {

@@ -49,7 +49,7 @@ export async function recoverLogs(
   if (paths.length === 0 && isCurrent) return
   for (const log of replay.inJournal) checkpointer.changed(log)
   flusher.wrote(replay.inJournal, 1)
-  // A new part begins, so everything in older ones must be flushed.
+  // A new journal file begins, so everything in older ones must be flushed.
   if (isCurrent && !isUnfinished) return flusher.wrote([], next.sequence)
 
   await flusher.flushAll()

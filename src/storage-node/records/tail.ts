@@ -4,7 +4,7 @@ import { baseOffsetOf, lastOffsetOf } from '../../shared/protocol/kafka/record-b
 import { isRecent, type Kept } from './kept.ts'
 import { timeOr } from './segments/segment-file.ts'
 
-/** `part`: the part of the journal that has the batch; null while it is not durable. */
+/** `part` is the sequence of the journal file that has the batch, or null while the batch is not durable. */
 type TailBatch = {
   /** By this node's clock, in epoch milliseconds. A batch that is read from the journal comes again. */
   readonly arrivedAt: number
@@ -50,7 +50,7 @@ export class Tail {
     return this.isEmpty ? undefined : this.#batches.at(-1)!.bytes
   }
 
-  /** The part of the journal that has the oldest batch; null: none has. */
+  /** The sequence of the journal file that has the oldest batch; null: none has. */
   get oldestPart(): number | null {
     return this.#batches[this.#flushed]?.part ?? null
   }
@@ -66,7 +66,7 @@ export class Tail {
     return lowerBound(this.#batches.length, i => this.#batches[i]!.last < offset)
   }
 
-  /** Notes that the journal has the batch with this last offset, in this part. It may be flushed already. */
+  /** Notes that this journal file has the batch with this last offset. The batch may be flushed already. */
   written(last: number, part: number): void {
     const batch = this.#batches[this.#indexOf(last)]
     if (batch?.last === last) batch.part = part

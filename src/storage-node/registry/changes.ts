@@ -78,7 +78,7 @@ export function setConfig(
   requireWritable(subjects, subject)
   if (config === null)
     return { records: subjects.tombstones({ type: 'CONFIG', subject, value: null }), result: null }
-  requireRoom(subjects, bytesMax)
+  requireCapacity(subjects, bytesMax)
   return {
     records: [recordOf({ type: 'CONFIG', subject, value: { ...subjects.ownConfig(subject), ...config } })],
     result: null,
@@ -100,7 +100,7 @@ export function setMode(
     throw notPermitted(
       `the mode IMPORT needs an empty ${subject === null ? 'registry' : 'subject'}, or force=true`,
     )
-  if (subject !== null) requireRoom(subjects, bytesMax)
+  if (subject !== null) requireCapacity(subjects, bytesMax)
   return { records: [recordOf({ type: 'MODE', subject, value: { mode } })], result: null }
 }
 
@@ -115,7 +115,7 @@ export function notPermitted(message: string): DmqError {
   return new DmqError('SCHEMA_OPERATION_NOT_PERMITTED', message)
 }
 
-function requireRoom(subjects: Subjects, bytesMax: number): void {
+function requireCapacity(subjects: Subjects, bytesMax: number): void {
   if (subjects.bytes > bytesMax) throw notPermitted('the registry holds all that --memory allows')
 }
 

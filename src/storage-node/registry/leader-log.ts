@@ -32,21 +32,21 @@ export class LeaderLog {
 
   led(): Led {
     const led = this.#broker.led(this.#broker.clusterView.image.topic(SCHEMAS_TOPIC), 0)
-    if ('refused' in led || !led.held.knowsCommitted)
+    if ('refused' in led || !led.hosted.knowsCommitted)
       throw unavailable(`${SCHEMAS_TOPIC} is changing its leader`)
     return led
   }
 
   async #read({ topicId, offset: wanted, waitMs, confirms }: Read): Promise<Page> {
     if (confirms) await this.#confirm()
-    else if (wanted === this.led().held.highWatermark) await this.#more(waitMs)
-    const { topic, held } = this.led()
+    else if (wanted === this.led().hosted.highWatermark) await this.#more(waitMs)
+    const { topic, hosted } = this.led()
     if (topic.id !== topicId) throw unavailable(`${SCHEMAS_TOPIC} was created again`)
-    const { highWatermark: end, deleteHorizon } = held
-    const offset = Math.max(wanted, held.start)
+    const { highWatermark: end, deleteHorizon } = hosted
+    const offset = Math.max(wanted, hosted.start)
     if (offset >= end) return { records: [], next: end, end, deleteHorizon }
 
-    const result = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'highWatermark' })
+    const result = await hosted.read({ offset, bytesMax: READ_BYTES, upTo: 'highWatermark' })
     if (result.kind !== 'records') throw unavailable(`${SCHEMAS_TOPIC} cannot be read at offset ${offset}`)
     const batches = [...wholeBatches(Buffer.concat(result.batches))]
     const records: StoredRecord[] = []
@@ -68,16 +68,16 @@ export class LeaderLog {
 
   async #more(waitMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    const cancel = this.led().held.whenMore(resolve)
+    const cancel = this.led().hosted.whenMore(resolve)
     await within(promise, waitMs, this.#broker.clock, undefined)
     cancel()
   }
 
   /** A leader that was paused or cut off does not know that it has a successor. One of its replicas would. */
   async #confirm(): Promise<void> {
-    const { topic, partition, held } = this.led()
+    const { topic, partition, hosted } = this.led()
     // Below the minimum ISR, a replica that this node takes for offline can be elected.
-    if (!held.isCommitting) throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
+    if (!hosted.isCommitting) throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
     const epochs = await this.#epochsAt(partition.replicas, topic.id)
     if (epochs.some(epoch => epoch === null || epoch > partition.leaderEpoch))
       throw unavailable(`the replicas of ${SCHEMAS_TOPIC} do not confirm its leader`)
@@ -108,17 +108,17 @@ export class LeaderLog {
     if (offset === 0) await this.#announce()
     await broker.capacity()
     mayWrite()
-    const { held } = this.led()
-    if (held.end !== offset) throw unavailable('an earlier change is not committed yet')
+    const { hosted } = this.led()
+    if (hosted.end !== offset) throw unavailable('an earlier change is not committed yet')
     if (broker.writeFault !== null) throw unavailable(broker.writeFault)
 
     const bytes = records.map(({ key, value }) => ({
       key: Buffer.from(key),
       value: value === null ? null : Buffer.from(value),
     }))
-    const result = held.appendAsLeader(batchWith(bytes, { timestamp: broker.expiryClock.epoch() }))
+    const result = hosted.appendAsLeader(batchWith(bytes, { timestamp: broker.expiryClock.epoch() }))
     if (result.kind !== 'appended') throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
-    const committed = new Promise<boolean>(resolve => held.whenCommitted(result.endOffset, resolve))
+    const committed = new Promise<boolean>(resolve => hosted.whenCommitted(result.endOffset, resolve))
     if (!(await within(committed, timeoutOf(broker.clock, COMMIT_MS), broker.clock, false)))
       throw outcomeUnknown()
   }

@@ -50,7 +50,7 @@ export type Fields = {
 
 /** Karapace deletes with an empty value instead of a tombstone. */
 export function fieldsOf({ key, value }: StoredRecord): Fields {
-  return { key: objectIn(key), value: value === null || value === '' ? null : objectIn(value) }
+  return { key: parseObject(key), value: value === null || value === '' ? null : parseObject(value) }
 }
 
 /** What a record says. `subject` null: it is about the whole registry. `value` null: it is removed. */
@@ -189,7 +189,7 @@ export function isReferences(value: unknown): value is NonNullable<SchemaContent
   )
 }
 
-function objectIn(text: string): Record<string, unknown> | undefined {
+function parseObject(text: string): Record<string, unknown> | undefined {
   try {
     const value = JSON.parse(text)
     return typeof value === 'object' && value !== null ? value : undefined

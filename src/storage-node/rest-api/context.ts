@@ -4,7 +4,7 @@ import type { NodeReport } from '../../shared/protocol/rest/security-schemas.ts'
 import { endpointsOf } from '../../shared/rest/endpoint.ts'
 import type { Guard } from '../../shared/rest/rights/key-proof.ts'
 import type { Security } from '../../shared/security/security.ts'
-import type { LedFigures } from '../broker/led-figures.ts'
+import type { LeaderFigures } from '../broker/leader-figures.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import type { Coordinators } from '../coordinators/coordinators.ts'
 import type { RecordAccess } from '../jobs/views/record-access.ts'
@@ -30,7 +30,7 @@ export type StorageContext = Pick<Guard, 'checkSender'> &
     /** Returns why the metadata node of this server does not vote. Left out: the server has none. */
     readonly whyNoVoter?: () => Promise<string | null>
     readonly recordsBytes: () => number
-    readonly figures: LedFigures
+    readonly figures: LeaderFigures
     readonly recentVersions: RecentVersions
   }
 
@@ -42,6 +42,6 @@ export function ledHere(
   { topic, partition }: { readonly topic: string; readonly partition: number },
 ): LocalPartition | null {
   const topicId = node.image.topic(topic)?.id
-  const held = topicId === undefined ? null : logOf(topicId, partition)
-  return held?.isLeader === true && held.knowsCommitted ? held : null
+  const hosted = topicId === undefined ? null : logOf(topicId, partition)
+  return hosted?.isLeader === true && hosted.knowsCommitted ? hosted : null
 }

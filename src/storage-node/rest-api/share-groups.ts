@@ -5,20 +5,20 @@ import { hasSubscription } from '../../shared/metadata/subscriptions.ts'
 import type { CoordinatedGroups } from '../../shared/protocol/rest/figure-schemas.ts'
 import type { GroupAnswer } from '../../shared/protocol/rest/group-schemas.ts'
 import type { GroupShard } from '../coordinators/groups/group-shard.ts'
-import type { KeptShareGroup } from '../coordinators/groups/share/share-groups.ts'
+import type { LoadedShareGroup } from '../coordinators/groups/share/share-groups.ts'
 import { withNames } from '../kafka-api/groups/consumer-group-describe.ts'
 import type { StorageContext } from './context.ts'
 
 export const SHARE_PROTOCOL = 'share'
 
 /** The coordinator also keeps the name of each queue as a share group, so that no consumer group can take it. */
-export function shareGroupsIn({ node }: StorageContext, { shares }: GroupShard): KeptShareGroup[] {
+export function shareGroupsIn({ node }: StorageContext, { shares }: GroupShard): LoadedShareGroup[] {
   return [...shares.groups].filter(({ id }) => !hasSubscription(node.image, id) && !isRedriveGroup(id))
 }
 
 export async function describeShareGroup(
   context: StorageContext,
-  group: KeptShareGroup,
+  group: LoadedShareGroup,
 ): Promise<GroupAnswer> {
   const { groups } = context.coordinators
   const members = Array.from(group.members, ([memberId, { clientId, clientHost }]) => ({
@@ -50,7 +50,7 @@ export async function describeShareGroup(
 
 export function figuresOfShareGroup(
   { node }: StorageContext,
-  { id, state, members, shares }: KeptShareGroup,
+  { id, state, members, shares }: LoadedShareGroup,
 ): CoordinatedGroups['groups'][number] {
   const offsets = [...shares.values()].flatMap(({ key: { topicId, partition }, state: own }) => {
     const topic = node.image.topicById(topicId)?.name

@@ -2,7 +2,7 @@ import { after, type Soon } from 'dmq-wire/base/soon'
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
-import type { HeldSuspects } from '../attempts/suspects.ts'
+import type { LockedSuspects } from '../attempts/suspects.ts'
 import type { BucketWait } from '../delivery/bucket-wait.ts'
 import type { Piece, RecordReader } from '../delivery/record-reader.ts'
 import type { AcquiredJob, LockOwner } from '../shares/job.ts'
@@ -17,7 +17,7 @@ const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
 export type Demand = {
   readonly owner: LockOwner
   /** Those that the worker holds in all partitions. */
-  readonly suspects: HeldSuspects
+  readonly suspects: LockedSuspects
   readonly max: number
   /** The first record, or the first batch, comes whatever its size. */
   readonly bytesMax: number
@@ -41,7 +41,7 @@ export type Acquisition = {
   readonly jobs: readonly LockedRecord[]
   readonly bytes: number
   /** Those that the worker holds now. */
-  readonly suspects: HeldSuspects
+  readonly suspects: LockedSuspects
   /** True: it has ended at records that cannot be read. They wait for their repair, or for the bucket. */
   readonly isDamaged: boolean
 }

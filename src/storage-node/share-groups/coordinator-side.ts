@@ -11,7 +11,7 @@ import type { SharePartition } from '../../shared/protocol/rest/group-schemas.ts
 import type { Broker } from '../broker/broker.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
-import type { KeptShareGroup, ShareGroups } from '../coordinators/groups/share/share-groups.ts'
+import type { LoadedShareGroup, ShareGroups } from '../coordinators/groups/share/share-groups.ts'
 import { Census } from '../shares/census.ts'
 import { isFinal } from '../shares/job.ts'
 import { UNFINISHED_MAX } from '../shares/share-partition.ts'
@@ -68,7 +68,7 @@ export function serveCoordinatorSide(broker: Broker, coordinator: GroupCoordinat
   })
 }
 
-function topicsOf({ clusterView: { image } }: Broker, group: KeptShareGroup | undefined): Topic[] {
+function topicsOf({ clusterView: { image } }: Broker, group: LoadedShareGroup | undefined): Topic[] {
   const ids = new Set(group?.shares.values().map(({ key }) => key.topicId))
   for (const { subscribedTopicNames } of group?.members.values() ?? [])
     for (const topic of subscribedTopicNames.flatMap(name => image.topic(name) ?? [])) ids.add(topic.id)
@@ -90,7 +90,7 @@ function sharesIn(groups: ShareGroups, group: string, topics: readonly Topic[]):
 export async function partitionsOfGroup(
   broker: Broker,
   coordinator: GroupCoordinator,
-  group: KeptShareGroup,
+  group: LoadedShareGroup,
 ): Promise<SharePartition[]> {
   const { clusterView, expiryClock, peerClient, clock } = broker
   const shard = await coordinator.shardOf(group.id)
@@ -122,7 +122,7 @@ export async function partitionsOfGroup(
   )
   const logs = await within(asking, timeoutOf(clock, LEADER_TIMEOUT_MS), clock, [])
 
-  const isFull = coordinator.shareStore.roomOf(group) < JOB_BYTES
+  const isFull = coordinator.shareStore.spaceOf(group) < JOB_BYTES
   const partitions = shares.map((share, i) => {
     const log = logs[i] === UNKNOWN ? undefined : logs[i]
     const { start } = censuses[i]!

@@ -1,12 +1,12 @@
-import { DEAD_MARK, earlierAttemptsIn, RUN_HEADER } from 'dmq-wire/rest/status-limits'
+import { DEAD_MARK, parseEarlierAttempts, RUN_HEADER } from 'dmq-wire/rest/status-limits'
 import { assert } from '../../shared/base/assert.ts'
 import { sleep } from '../../shared/io/clock.ts'
-import { isLetterHeader } from '../../shared/protocol/kafka/dead-letter.ts'
+import { isDeadLetterHeader } from '../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../shared/protocol/kafka/records.ts'
 import { headerIn } from '../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Death } from '../delivery/letter-writer.ts'
-import { LETTERS_AT_ONCE, LetterBatch, type LetterWriter } from '../delivery/letter-writer.ts'
+import { DeadLetterBatch, type DeadLetterWriter, LETTERS_AT_ONCE } from '../delivery/letter-writer.ts'
 import { failureText } from '../shares/job.ts'
 import { recordOf } from './acquisition.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
@@ -15,7 +15,7 @@ const RETRY_MS = 250
 
 export type DeadLettersParts = {
   readonly broker: Broker
-  readonly letterWriter: LetterWriter
+  readonly letterWriter: DeadLetterWriter
   /** Called each time that dead letters cannot be written, which is several times a second. */
   readonly onLetterFault?: ((share: SharePartitionLeader) => void) | undefined
 }
@@ -75,7 +75,7 @@ async function lettersOf(
   offsets: readonly number[],
   bytesMax: number,
 ): Promise<Map<number, KeyAndValue>> {
-  const batch = new LetterBatch<number>(bytesMax)
+  const batch = new DeadLetterBatch<number>(bytesMax)
   for (const offset of offsets) {
     const record = share.partition.rules.copiesRecords ? await recordOf(share, offset) : undefined
     if (record === null || !share.partition.dead.has(offset)) continue
@@ -89,7 +89,7 @@ async function lettersOf(
 function withoutEarlierRun(record: KeyAndValue): KeyAndValue {
   const { headers = [] } = record
   const isWrittenBack =
-    headers.findLastIndex(isLetterHeader) > headers.findLastIndex(({ name }) => name === RUN_HEADER) ||
+    headers.findLastIndex(isDeadLetterHeader) > headers.findLastIndex(({ name }) => name === RUN_HEADER) ||
     `${headerIn(record, RUN_HEADER)}`.endsWith(DEAD_MARK)
   return isWrittenBack ? { ...record, headers: headers.filter(({ name }) => name !== RUN_HEADER) } : record
 }
@@ -107,7 +107,7 @@ function deathOf(
     partition: key.partition,
     offset,
     group: key.group,
-    deliveryCount: earlierAttemptsIn(`${run}`) + job.deliveryCount,
+    deliveryCount: parseEarlierAttempts(`${run}`) + job.deliveryCount,
     message: failureText(job),
     topicId: key.topicId,
     leaderEpoch: log.epochAt(offset) ?? -1,

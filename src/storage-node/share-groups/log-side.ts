@@ -21,25 +21,25 @@ async function factsOf(
 ): Promise<messages.LogFacts | null> {
   const { broker } = delivery
   const led = broker.led(broker.clusterView.image.topicById(key.topicId), key.partition)
-  if ('refused' in led || !led.held.knowsCommitted) return null
-  const { held } = led
+  if ('refused' in led || !led.hosted.knowsCommitted) return null
+  const { hosted } = led
   const { readsCommitted, startsAt } = shareRulesOf(broker.clusterView.image.cluster, key.group)
-  const end = readsCommitted ? held.lastStableOffset : held.highWatermark
-  const next = Math.max(held.start, key.next ?? (startsAt === 'latest' ? end : 0))
+  const end = readsCommitted ? hosted.lastStableOffset : hosted.highWatermark
+  const next = Math.max(hosted.start, key.next ?? (startsAt === 'latest' ? end : 0))
   const now = broker.expiryClock.epoch()
-  const { unread, ageMs, waitsForTransaction } = await backlogFrom(held, next, end, now)
+  const { unread, ageMs, waitsForTransaction } = await backlogFrom(hosted, next, end, now)
   return {
-    start: held.start,
+    start: hosted.start,
     end,
-    leaderEpoch: held.leaderEpoch,
+    leaderEpoch: hosted.leaderEpoch,
     next,
     unmet: unread,
     ageMs:
       firstAvailable === null
         ? ageMs
-        : Math.round(ageOf(held, await nextRecord(held, firstAvailable, now), now)),
+        : Math.round(ageOf(hosted, await nextRecord(hosted, firstAvailable, now), now)),
     waitsForTransaction,
-    isFull: delivery.memory.roomOf(key.group) < JOB_BYTES,
+    isFull: delivery.memory.spaceOf(key.group) < JOB_BYTES,
     unfinishedMax: delivery.loaded(key)?.partition.unfinishedMax ?? null,
     letterFault: delivery.loaded(key)?.letterFault ?? null,
   }

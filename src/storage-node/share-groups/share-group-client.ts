@@ -5,7 +5,7 @@ import type { SharePartition } from '../../shared/protocol/rest/group-schemas.ts
 import type { Broker } from '../broker/broker.ts'
 import { UNKNOWN } from '../broker/peer-client.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
-import type { KeptShareGroup } from '../coordinators/groups/share/share-groups.ts'
+import type { LoadedShareGroup } from '../coordinators/groups/share/share-groups.ts'
 import { noCoordinator, partitionsOfGroup, serveCoordinatorSide } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import type { ShareLeaders } from './share-leaders.ts'
@@ -50,7 +50,7 @@ export class ShareGroupClient {
   }
 
   /** For a group that this node coordinates. */
-  partitionsOf(group: KeptShareGroup): Promise<SharePartition[]> {
+  partitionsOf(group: LoadedShareGroup): Promise<SharePartition[]> {
     return partitionsOfGroup(this.#broker, this.#groups, group)
   }
 

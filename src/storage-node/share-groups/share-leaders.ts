@@ -102,7 +102,7 @@ export class ShareLeaders {
         : loading.inTime.then(found =>
             'refused' in found && found.refused === 'noState' ? this.share(key, true) : found,
           )
-    const load = this.#load(key, led.held, begins).finally(() => this.#loading.delete(name))
+    const load = this.#load(key, led.hosted, begins).finally(() => this.#loading.delete(name))
     const inTime = within(load, LOAD_MS_MAX, this.broker.clock, NOT_READY)
     this.#loading.set(name, { begins, inTime })
     return inTime
@@ -110,13 +110,13 @@ export class ShareLeaders {
 
   async #load(
     { group, topicId, partition }: SharePartitionKey,
-    held: LocalPartition,
+    hosted: LocalPartition,
     begins: boolean,
   ): Promise<SharePartitionLeader | NoShare> {
     const { broker } = this
     const key = { group, topicId, partition }
-    const { leaderEpoch } = held
-    const start = begins ? await this.#firstOffset(held, group) : null
+    const { leaderEpoch } = hosted
+    const start = begins ? await this.#firstOffset(hosted, group) : null
     const coordinator = broker.peerClient.coordinatorOf(group)
     if (coordinator === 'noPartition') return { refused: 'unknownGroup' }
     if (coordinator === 'noLeader') return NOT_READY
@@ -127,27 +127,27 @@ export class ShareLeaders {
       start: start ?? -1,
     })
     if (answer?.errorCode === KAFKA_ERRORS.GROUP_ID_NOT_FOUND) return { refused: 'unknownGroup' }
-    const isSameReign = held.isLeader && held.leaderEpoch === leaderEpoch && !this.#isStopped
+    const isSameReign = hosted.isLeader && hosted.leaderEpoch === leaderEpoch && !this.#isStopped
     if (answer?.errorCode !== KAFKA_ERRORS.NONE || !isSameReign) return NOT_READY
     if (answer.state === null) return begins ? NOT_READY : { refused: 'noState' }
-    return this.#lead(key, held, new ShareState(changeIn(answer.state)), answer.version)
+    return this.#lead(key, hosted, new ShareState(changeIn(answer.state)), answer.version)
   }
 
   /** Returns where the group would begin; null: that is not known now. */
-  async #firstOffset(held: LocalPartition, group: string): Promise<number | null> {
+  async #firstOffset(hosted: LocalPartition, group: string): Promise<number | null> {
     const { startsAt, readsCommitted } = shareRulesOf(this.broker.clusterView.image.cluster, group)
-    if (startsAt === 'earliest') return held.start
-    if (!held.knowsCommitted) return null
+    if (startsAt === 'earliest') return hosted.start
+    if (!hosted.knowsCommitted) return null
     const upTo = readsCommitted ? 'lastStableOffset' : 'highWatermark'
-    const end = held.offsetOf(upTo)
+    const end = hosted.offsetOf(upTo)
     if (startsAt === 'latest') return end
-    const found = await held.offsetForTime(Math.max(0, this.broker.expiryClock.epoch() - startsAt), upTo)
+    const found = await hosted.offsetForTime(Math.max(0, this.broker.expiryClock.epoch() - startsAt), upTo)
     return isUnreadable(found) ? null : found.kind === 'found' ? found.offset : end
   }
 
   #lead(
     key: SharePartitionKey,
-    held: LocalPartition,
+    hosted: LocalPartition,
     state: ShareState,
     version: number,
   ): SharePartitionLeader | NoShare {
@@ -155,7 +155,7 @@ export class ShareLeaders {
     this.counters.set(key.group, counters)
     const share = new SharePartitionLeader(
       key,
-      held,
+      hosted,
       { state, version },
       {
         broker: this.broker,
@@ -197,10 +197,10 @@ export class ShareLeaders {
   }
 
   /** {@link RetentionParts.unfinishedFrom} */
-  async unfinishedFrom(held: LocalPartition, group: string): Promise<() => number> {
+  async unfinishedFrom(hosted: LocalPartition, group: string): Promise<() => number> {
     // A copy gets its groups after its records.
-    if (this.broker.clusterView.image.topicById(held.topicId)?.config[COPY_OF]) return () => 0
-    const share = await this.share({ group, topicId: held.topicId, partition: held.id }, false)
+    if (this.broker.clusterView.image.topicById(hosted.topicId)?.config[COPY_OF]) return () => 0
+    const share = await this.share({ group, topicId: hosted.topicId, partition: hosted.id }, false)
     if ('refused' in share) return () => (share.refused === 'unknownGroup' ? Number.POSITIVE_INFINITY : 0)
     const { state } = share.partition
     const start = state.start

@@ -174,7 +174,7 @@ export class SharePartitionLeader implements Writable {
     const { bytes, jobs } = this.partition.state
     if (bytes !== this.#bytes) memory.count(this.key.group, bytes - this.#bytes)
     this.#bytes = bytes
-    const here = jobs.size + Math.floor(memory.roomOf(this.key.group) / JOB_BYTES)
+    const here = jobs.size + Math.floor(memory.spaceOf(this.key.group) / JOB_BYTES)
     this.partition.unfinishedMax = Math.max(
       UNFINISHED_MIN,
       Math.min(UNFINISHED_MAX, here, this.#coordinatorJobsMax),
@@ -253,11 +253,11 @@ export class SharePartitionLeader implements Writable {
     return { version: this.#version, change: this.partition.takeChange() }
   }
 
-  endWrite(isTaken: boolean, roomForJobs: number): void {
+  endWrite(isTaken: boolean, spaceForJobs: number): void {
     if (this.isOver || !isTaken) return this.end()
     assert(this.#writing !== null, 'a write ends only after it has begun')
     this.#version += 1
-    this.#coordinatorJobsMax = this.#writtenJobs + Math.min(roomForJobs, NEW_JOBS_PER_WRITE)
+    this.#coordinatorJobsMax = this.#writtenJobs + Math.min(spaceForJobs, NEW_JOBS_PER_WRITE)
     this.#writing.outcome.resolve(true)
     this.#writing = null
     this.changed()

@@ -17,8 +17,8 @@ export type Writable = {
   readonly isOver: boolean
   /** Returns all that has changed since the last write, and the version that this changes. */
   beginWrite(): { readonly version: number; readonly change: ShareChange }
-  /** `isTaken` false: another leader has loaded the state, or it was reset. `roomForJobs`: the coordinator has memory for this many more. */
-  endWrite(isTaken: boolean, roomForJobs: number): void
+  /** `isTaken` false: another leader has loaded the state, or it was reset. `spaceForJobs`: the coordinator has memory for this many more. */
+  endWrite(isTaken: boolean, spaceForJobs: number): void
 }
 
 /** The shares that one partition of `__consumer_offsets` keeps, while they wait for a write or are being written. */
@@ -95,7 +95,7 @@ function ended(all: readonly Write[], stored: Stored | null): boolean {
   all.forEach(({ share }, i) => {
     share.endWrite(
       stored.areTaken[i]!,
-      stored.roomForJobs?.[i] ?? (stored.isFull ? 0 : Number.POSITIVE_INFINITY),
+      stored.spaceForJobs?.[i] ?? (stored.isFull ? 0 : Number.POSITIVE_INFINITY),
     )
   })
   return true

@@ -6,7 +6,7 @@ const SHARE_OF_FREE = 3
 const GUARANTEED = 1 / 128
 
 /** Returns how many more bytes of unfinished jobs a group may have. The rule is that of the dynamic thresholds in network switches. */
-export function roomForGroup(budget: number, used: number, usedByGroup: number): number {
+export function capacityForGroup(budget: number, used: number, usedByGroup: number): number {
   const fair = (SHARE_OF_FREE * (budget - used) - usedByGroup) / (SHARE_OF_FREE + 1)
   return Math.max(0, fair, GUARANTEED * budget - usedByGroup)
 }
@@ -29,7 +29,7 @@ export class JobMemory {
     this.used += more
   }
 
-  roomOf(group: string): number {
-    return roomForGroup(this.#budget, this.used, this.#byGroup.get(group) ?? 0)
+  spaceOf(group: string): number {
+    return capacityForGroup(this.#budget, this.used, this.#byGroup.get(group) ?? 0)
   }
 }

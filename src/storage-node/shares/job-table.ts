@@ -1,8 +1,8 @@
 import { assert } from '../../shared/base/assert.ts'
 import { Heap } from '../../shared/base/heap.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
-import type { HeldSuspects, SuspectLimit } from '../attempts/suspects.ts'
-import { NO_SUSPECTS, roomFor, SUSPECT_LIMITS, together } from '../attempts/suspects.ts'
+import type { LockedSuspects, SuspectLimit } from '../attempts/suspects.ts'
+import { capacityFor, NO_SUSPECTS, SUSPECT_LIMITS, together } from '../attempts/suspects.ts'
 import { type ConsumerEnd, ConsumerEnds, type EndsChange } from './consumer-ends.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner, suspectLimitOf } from './job.ts'
@@ -40,7 +40,7 @@ export class JobTable {
   readonly #ready = new Heap<number>([], ascending)
   /** By their limits, the highest first. */
   readonly #readySuspects = new Map(SUSPECT_LIMITS.map(limit => [limit, new Heap<number>([], ascending)]))
-  readonly #heldSuspects = new Set<number>()
+  readonly #lockedSuspects = new Set<number>()
   /** False: the heaps of suspects are empty, as they nearly always are. */
   #mayHaveSuspects = false
   #waiting = new Heap<Waiting>([], isDueBefore)
@@ -95,7 +95,7 @@ export class JobTable {
     if (before?.state === 'acquired') {
       this.acquired.delete(offset)
       this.#countRequest(before, -1)
-      this.#heldSuspects.delete(offset)
+      this.#lockedSuspects.delete(offset)
     } else if (before?.state === 'dead') this.dead.delete(offset)
 
     if (job === null || job.state === 'dead') this.#leave(offset, key)
@@ -176,7 +176,7 @@ export class JobTable {
     else if (job.state === 'acquired') {
       if (!this.acquired.has(offset)) this.#countRequest(job, 1)
       this.acquired.add(offset)
-      if (suspectLimitOf(job, this.rules) !== null) this.#heldSuspects.add(offset)
+      if (suspectLimitOf(job, this.rules) !== null) this.#lockedSuspects.add(offset)
       this.firstLockEnd = Math.min(this.firstLockEnd, job.lockExpiresAt)
     } else if (!this.#isAdmitted(offset)) return
     else if (job.dueAt > this.#now) this.#waiting.add({ offset, job })
@@ -208,9 +208,9 @@ export class JobTable {
     return this.#lines.isFull(key)
   }
 
-  suspectsHeldBy(consumer: Consumer): HeldSuspects {
+  suspectsLockedBy(consumer: Consumer): LockedSuspects {
     let held = NO_SUSPECTS
-    for (const offset of this.#heldSuspects) {
+    for (const offset of this.#lockedSuspects) {
       const job = this.acquiredAt(offset)
       if (isHeldBy(job, consumer))
         held = together(held, { count: 1, limit: suspectLimitOf(job, this.rules)! })
@@ -219,11 +219,11 @@ export class JobTable {
   }
 
   /** Returns the lowest offset of a job that a worker with these suspects can acquire now; infinite: there is none. */
-  firstReady(held: HeldSuspects): number {
+  firstReady(held: LockedSuspects): number {
     let first = this.#firstIn(this.#ready, null)
     if (!this.#mayHaveSuspects) return first
     for (const [limit, heap] of this.#readySuspects)
-      if (roomFor(limit, held) > 0) first = Math.min(first, this.#firstIn(heap, limit))
+      if (capacityFor(limit, held) > 0) first = Math.min(first, this.#firstIn(heap, limit))
     this.#mayHaveSuspects = this.#readySuspects.values().some(heap => heap.size > 0)
     return first
   }

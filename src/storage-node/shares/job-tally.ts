@@ -15,7 +15,7 @@ export type Moment = { readonly rules: ShareRules; readonly now: number; readonl
 /** The most jobs that wait for one, and the offset of that one. */
 export type LongestLine = { readonly offset: number; readonly jobs: number }
 
-/** Fewer jobs are quickly judged anew, so their tally is not kept. */
+/** Fewer jobs are quickly judged again, so their tally is not kept. */
 const KEPT_FROM = 64
 /** Subtracted from the offset of an acquired job in a line. Running jobs head the line of their key, even if an earlier one was redriven. */
 const AHEAD = 2 ** 52

@@ -4,7 +4,7 @@ import { backoffMs } from '../attempts/backoff.ts'
 import type { JobCounters } from '../attempts/job-counters.ts'
 import { newJobCounters } from '../attempts/job-counters.ts'
 import { afterDelivery, allowanceOf, nextAllowedAt, withinRate } from '../attempts/rate-limit.ts'
-import { type HeldSuspects, roomFor, together } from '../attempts/suspects.ts'
+import { capacityFor, type LockedSuspects, together } from '../attempts/suspects.ts'
 import type { Outcome } from './acknowledgements.ts'
 import type { ConsumerEnd } from './consumer-ends.ts'
 import {
@@ -40,21 +40,21 @@ export type Offer = { readonly ordinary: number; readonly suspects: number; read
 export const NO_OFFER: Offer = { ordinary: 0, suspects: 0, suspectLimit: 0 }
 
 /** Returns how much of an offer a worker with these suspects may take. */
-export function availableIn({ ordinary, suspects, suspectLimit }: Offer, held: HeldSuspects): number {
-  return ordinary + Math.min(suspects, roomFor(suspectLimit, held))
+export function availableIn({ ordinary, suspects, suspectLimit }: Offer, held: LockedSuspects): number {
+  return ordinary + Math.min(suspects, capacityFor(suspectLimit, held))
 }
 
 /** One acquisition, which may get many records. */
 export class Grant {
   readonly owner: LockOwner
   /** The suspects that its worker holds in all partitions, with those that it has got so far. */
-  suspects: HeldSuspects
+  suspects: LockedSuspects
   /** Its number; 0: it has no record yet. */
   lock = 0
   /** The last job that it has made, and the job before that. Neighbours with one history share the new job too. */
   made: { readonly from: Job; readonly job: AcquiredJob } | null = null
 
-  constructor(owner: LockOwner, suspects: HeldSuspects) {
+  constructor(owner: LockOwner, suspects: LockedSuspects) {
     this.owner = owner
     this.suspects = suspects
   }
@@ -169,10 +169,10 @@ export class SharePartition {
   // Handing out.
 
   /** Returns the offset that a worker with these suspects gets next, which may lie at the end of the log; infinite: it gets nothing now. */
-  nextFor(held: HeldSuspects): number {
+  nextFor(held: LockedSuspects): number {
     if (this.freeLocks <= 0) return Number.POSITIVE_INFINITY
     const ready = this.#table.firstReady(held)
-    return this.#room > 0 ? Math.min(ready, this.state.progress.nextOffset) : ready
+    return this.#space > 0 ? Math.min(ready, this.state.progress.nextOffset) : ready
   }
 
   get freeLocks(): number {
@@ -199,7 +199,7 @@ export class SharePartition {
     }
   }
 
-  get #room(): number {
+  get #space(): number {
     if (this.#nextPassedOver > 0) return 0
     return Math.max(0, this.unfinishedMax - this.state.jobs.size)
   }
@@ -208,7 +208,7 @@ export class SharePartition {
   offer(end: number): Offer {
     const { freeLocks } = this
     if (freeLocks <= 0) return NO_OFFER
-    const fresh = Math.min(this.#room, Math.max(0, end - this.state.progress.nextOffset))
+    const fresh = Math.min(this.#space, Math.max(0, end - this.state.progress.nextOffset))
     const { count = 0, limit = 0 } = this.#table.readySuspects(end) ?? {}
     return {
       ordinary: Math.min(freeLocks, this.#table.readyCount(end) + fresh),
@@ -217,8 +217,8 @@ export class SharePartition {
     }
   }
 
-  suspectsHeldBy(consumer: Consumer): HeldSuspects {
-    return this.#table.suspectsHeldBy(consumer)
+  suspectsLockedBy(consumer: Consumer): LockedSuspects {
+    return this.#table.suspectsLockedBy(consumer)
   }
 
   /**

@@ -31,7 +31,7 @@ export class ChunkCache {
   }
 
   /** True if a chunk that nobody has asked for may be loaded: that leaves half of the memory to those who do ask. */
-  hasSpareRoom(bytes: number): boolean {
+  hasSpareCapacity(bytes: number): boolean {
     return this.#waiting.size === 0 && this.#heldBytes + bytes <= this.#bytesMax / 2
   }
 

@@ -68,7 +68,7 @@ export function replacementKeyOf(
   return `${folder}/${replacementsFrom(to)}-${from}-${leaderEpoch}-${random.slice(0, 8)}`
 }
 
-export function replacementIn(key: string): ReplacementName | null {
+export function parseReplacementName(key: string): ReplacementName | null {
   const [, to, from, leaderEpoch] = /\/r-(\d{16})-(\d+)-(\d+)-[0-9a-f]{8}$/.exec(key) ?? []
   return to === undefined ? null : { from: Number(from), to: Number(to), leaderEpoch: Number(leaderEpoch) }
 }

@@ -94,7 +94,7 @@ export class RemoteChunks {
       const { from, to, bytes } = position.chunk
       next = to
       if (this.#kept.has(from) || this.#loading.has(from)) continue
-      if (!this.#parts.cache.hasSpareRoom(bytes)) return
+      if (!this.#parts.cache.hasSpareCapacity(bytes)) return
       this.#load(position).catch(() => {})
     }
   }

@@ -26,8 +26,8 @@ import {
   type ListedSegment,
   nameIn,
   numberText,
+  parseReplacementName,
   REPLACEMENTS,
-  replacementIn,
   replacementsFrom,
 } from './keys.ts'
 import type { TierLimits } from './limits.ts'
@@ -180,7 +180,7 @@ export class TierStore {
   /** Yields the replacements of a folder that end behind an offset, in the order of their ends. */
   async *listReplacements(folder: string, offset = -1): AsyncGenerator<ListedReplacement> {
     for await (const object of this.#objectsIn(folder, { after: replacementsFrom(offset + 1) })) {
-      const replacement = replacementIn(object.key)
+      const replacement = parseReplacementName(object.key)
       if (replacement !== null) yield { ...replacement, ...object }
     }
   }

@@ -125,7 +125,7 @@ export class PartitionWriter {
       { producer, baseSequence: this.#sequence },
       DELIVERY_TIMEOUT_MS,
     )
-    // After an error the batch may be written or not: numbers begin anew, with another producer id.
+    // After an error the batch may be written or not: numbers begin again, with another producer id.
     if ('errorCode' in delivered.written) this.#producerId = null
     this.#sequence = (this.#sequence + records.length) % 2 ** 31
     return delivered

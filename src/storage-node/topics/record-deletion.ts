@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { timeIn } from 'dmq-wire/base/time-text'
+import { parseTime } from 'dmq-wire/base/time-text'
 import type { DeletedRecords } from 'dmq-wire/rest/record-schemas'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { timeoutOf } from '../../shared/io/clock.ts'
@@ -37,7 +37,7 @@ export async function planDeletion(
     )
 
   const offset = /^\d{1,15}$/.test(before) ? Number(before) : null
-  const time = timeIn(before)
+  const time = parseTime(before)
   if (offset === null && time === null && before !== 'latest')
     throw refusal(
       `before is ${JSON.stringify(before)}; expected an offset, a time as 2026-12-24T18:00:00Z, or latest`,

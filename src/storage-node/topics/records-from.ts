@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { timeIn, timeMeantBy } from 'dmq-wire/base/time-text'
+import { parseTime, timeMeantBy } from 'dmq-wire/base/time-text'
 import { READ_COMMITTED } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../shared/protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
@@ -25,7 +25,7 @@ export function fromOf(given: string, partitions: readonly number[]): From {
   if (word === 'earliest' || word === 'latest') return { kind: word }
   if (/^-\d{1,6}$/.test(text)) return { kind: 'newest', count: -Number(text) }
   if (/^\d{1,15}$/.test(text)) return { kind: 'offset', at: Number(text) }
-  const time = timeIn(text)
+  const time = parseTime(text)
   if (time !== null) return { kind: 'time', at: time }
 
   const refusal = (why: string): DmqError =>

@@ -12,7 +12,7 @@ import type { Range } from './records-from.ts'
 import type { TopicRecord } from './topic-record.ts'
 
 /** Memory of one reader, for all of its partitions together. It may hold twice as much for a while, and a record of each partition. */
-const HELD_BYTES = 16 * 1024 * 1024
+const BUFFERED_BYTES = 16 * 1024 * 1024
 /** Most topics take batches up to this size. */
 const BATCH_BYTES = 1024 * 1024
 const PARTITION_BYTES_MIN = 16 * 1024
@@ -125,7 +125,7 @@ export class TopicReader {
       if (cursor.first !== undefined) {
         bytes += sizeOf(cursor.first)
         chunk.push(cursor.take())
-      } else if (cursor.hasBatch) await cursor.open(this.#bytesLeft(this.#held))
+      } else if (cursor.hasBatch) await cursor.open(this.#bytesLeft(this.#hosted))
       else cursor.isWanted = true
       if (cursor.needsMore) break
     }
@@ -143,13 +143,13 @@ export class TopicReader {
     return earliest
   }
 
-  get #held(): number {
+  get #hosted(): number {
     return this.#cursors.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   /** Returns how much one partition may put into memory now: half of what is free, so that others can follow, and never less than its share. */
-  #bytesLeft(held: number): number {
-    return Math.max(HELD_BYTES / this.#cursors.length, (HELD_BYTES - held) / 2)
+  #bytesLeft(hosted: number): number {
+    return Math.max(BUFFERED_BYTES / this.#cursors.length, (BUFFERED_BYTES - hosted) / 2)
   }
 
   /** Returns new records as they come, for ever. `isWhole`: also those of partitions that the topic gets later. */
@@ -198,7 +198,7 @@ export class TopicReader {
 
   /** Resolves with whether all partitions could be read. */
   async #fetch(leader: number, cursors: readonly PartitionCursor[], waitMs: number): Promise<boolean> {
-    const share = Math.max(PARTITION_BYTES_MIN, Math.floor(HELD_BYTES / this.#cursors.length))
+    const share = Math.max(PARTITION_BYTES_MIN, Math.floor(BUFFERED_BYTES / this.#cursors.length))
     const partitions = cursors.map(({ partition, next: fetchOffset, wasEmpty }) => ({
       partition,
       fetchOffset,
@@ -213,7 +213,7 @@ export class TopicReader {
       isolationLevel: READ_COMMITTED,
       maxWaitMs: waitMs,
       minBytes: 1,
-      maxBytes: HELD_BYTES,
+      maxBytes: BUFFERED_BYTES,
       topics: [{ name: this.#topic, topicId: NO_UUID, partitions }],
     })
 
@@ -223,7 +223,7 @@ export class TopicReader {
 
     const found = answer?.topics[0]?.partitions ?? []
     const byPartition = new Map(cursors.map(cursor => [cursor.partition, cursor]))
-    let held = this.#held
+    let hosted = this.#hosted
     for (const { partitionIndex, errorCode, records, abortedTransactions, logStartOffset } of found) {
       const cursor = byPartition.get(partitionIndex)!
       if (errorCode === KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
@@ -235,8 +235,8 @@ export class TopicReader {
         cursor.next = logStartOffset
       }
       if (errorCode !== KAFKA_ERRORS.NONE) continue
-      cursor.receive(Buffer.concat(records), abortedTransactions ?? [], this.#bytesLeft(held))
-      held += cursor.bytes
+      cursor.receive(Buffer.concat(records), abortedTransactions ?? [], this.#bytesLeft(hosted))
+      hosted += cursor.bytes
     }
     return found.length > 0 && found.every(({ errorCode }) => errorCode === KAFKA_ERRORS.NONE)
   }

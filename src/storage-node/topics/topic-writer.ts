@@ -11,7 +11,7 @@ import { jobJudgeOf } from '../kafka-api/records/scheduled-jobs.ts'
 import { rulesOf } from '../kafka-api/records/topic-rules.ts'
 import { PartitionWriter, type Written, writeInOrder } from './partition-writer.ts'
 import { type PlannedBatch, planWrite, type WritePlan, type WriteRules } from './write-plan.ts'
-import { hasSuccessor, type Ticket, type TopicFacts, topicTagOf } from './write-ticket.ts'
+import { hasSuccessor, type IdempotencyToken, type TopicFacts, topicTagOf } from './write-ticket.ts'
 
 /** Batches stay below this even where a topic takes larger ones: consumers fetch a megabyte of a partition at a time. */
 const BATCH_BYTES = 900_000
@@ -47,7 +47,7 @@ export class TopicWriter {
   }
 
   /** Writes the first lines once, however often it is asked. Resolves with results for those that it took, and for a bad line at which it stopped. */
-  writeOnce(topic: string, body: Buffer, ticket: Ticket, caller: Caller): Promise<WrittenLine[]> {
+  writeOnce(topic: string, body: Buffer, ticket: IdempotencyToken, caller: Caller): Promise<WrittenLine[]> {
     const rules = this.#rulesOf(topic, ticket, ticket.producerId + ticket.producerEpoch, true)
     const plan = planWrite(body, rules)
     this.#auditCancellations(topic, plan, rules, caller)
@@ -88,7 +88,7 @@ export class TopicWriter {
   }
 
   /** Null: this node has no producer id left, and no controller gives it more now. */
-  async firstTicket(facts: TopicFacts): Promise<Ticket | null> {
+  async firstIdempotencyToken(facts: TopicFacts): Promise<IdempotencyToken | null> {
     const producerId = await this.#newProducerId()
     if (producerId === null) return null
     // Just after the level was raised, a node still has ids that another cluster may have given out too.
@@ -97,9 +97,9 @@ export class TopicWriter {
   }
 
   /** Null: a first ticket has to follow. */
-  ticketAfter(ticket: Ticket, facts: TopicFacts): Soon<Ticket | null> {
+  tokenAfter(ticket: IdempotencyToken, facts: TopicFacts): Soon<IdempotencyToken | null> {
     // Another cluster may have given out the producer id of a ticket without a tag.
-    if (ticket.topicTag === null && facts.topicTag !== null) return this.firstTicket(facts)
+    if (ticket.topicTag === null && facts.topicTag !== null) return this.firstIdempotencyToken(facts)
     if (!hasSuccessor(ticket)) return null
     const { partitions, batchBytes, topicTag } = facts
     return {

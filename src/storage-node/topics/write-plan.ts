@@ -77,10 +77,10 @@ function place(
 ): { partition: number; record: NewRecord } | BatchFault | null {
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_REQUEST, message })
   const line = parseRecordLine(bytes)
-  if (line === null) return null
-  if (typeof line === 'string') return invalid(line)
+  if (!line.ok) return invalid(line.error)
+  if (line.value === null) return null
 
-  const record = recordOf(line, partitions)
+  const record = recordOf(line.value, partitions)
   const { key, partition = key === null ? turn % partitions : partitionOfKey(key, partitions) } = record
   if (partition >= partitions)
     return invalid(`there is no partition ${partition}: the topic has ${partitions}, from 0 on`)

@@ -8,7 +8,7 @@ const FORM = /^(\d{1,16})\.(\d{1,5})\.(\d{1,7})\.(\d{1,10})(?:\.([\w-]{43}))?(?:
  * All that a node needs to make the same batches of the same lines as another node did. Each request is one epoch of an
  * idempotent producer, so its sequences begin at 0, and no node has to remember the request before.
  */
-export type Ticket = {
+export type IdempotencyToken = {
   readonly producerId: number
   readonly producerEpoch: number
   /** Partitions of the topic, and the size of a batch. Either may change between a request and its repeat. */
@@ -19,32 +19,35 @@ export type Ticket = {
 }
 
 /** What a ticket that is given now says of its topic. */
-export type TopicFacts = Pick<Ticket, 'partitions' | 'batchBytes' | 'topicTag'>
+export type TopicFacts = Pick<IdempotencyToken, 'partitions' | 'batchBytes' | 'topicTag'>
 
 /**
  * - `write`: the lines are written with the facts of the ticket.
  * - `skip`: nothing is written. Its batches are too large by now, and smaller ones would not be recognised as repeats.
  * - `void`: nothing is written, and the ticket has stored nothing in this topic. The lines can go with another one.
  */
-export type TicketUse = 'write' | 'skip' | 'void'
+export type TokenUse = 'write' | 'skip' | 'void'
 
 /**
  * The user that a ticket is given to. Its text ends with a proof over the user and the producer id. Without that, another
  * user could guess the id, and fence the producer or have its records dropped as duplicates.
  */
-export type TicketOwner = { readonly principal: string; readonly key: ClusterKey }
+export type TokenOwner = { readonly principal: string; readonly key: ClusterKey }
 
 /** `owner` null: anybody may use the ticket. */
-export function ticketText(
-  { producerId, producerEpoch, partitions, batchBytes, topicTag }: Ticket,
-  owner: TicketOwner | null,
+export function idempotencyTokenText(
+  { producerId, producerEpoch, partitions, batchBytes, topicTag }: IdempotencyToken,
+  owner: TokenOwner | null,
 ): string {
   const proof = owner === null ? '' : `.${owner.key.prove('ticket', owner.principal, `${producerId}`)}`
   return `${producerId}.${producerEpoch}.${partitions}.${batchBytes}${proof}${topicTag === null ? '' : `~${topicTag}`}`
 }
 
 /** `isOwn` is false if the ticket lacks the proof for this owner. */
-export function ticketOf(text: string, owner: TicketOwner | null): Ticket & { readonly isOwn: boolean } {
+export function ticketOf(
+  text: string,
+  owner: TokenOwner | null,
+): IdempotencyToken & { readonly isOwn: boolean } {
   const fields = FORM.exec(text) ?? []
   const producerId = Number(fields[1])
   const producerEpoch = Number(fields[2])
@@ -74,7 +77,7 @@ export function topicTagOf(topicId: string): string {
  * those of every other producer. A repeat must keep the old ones, or it would not be recognised. Only the client knows which of
  * the two it sends; one that does not say counts as a repeat.
  */
-export function useOf(ticket: Ticket, now: TopicFacts, isFirstAttempt: boolean): TicketUse {
+export function useOf(ticket: IdempotencyToken, now: TopicFacts, isFirstAttempt: boolean): TokenUse {
   const isCurrent =
     ticket.partitions === now.partitions &&
     ticket.batchBytes === now.batchBytes &&
@@ -87,11 +90,11 @@ export function useOf(ticket: Ticket, now: TopicFacts, isFirstAttempt: boolean):
 }
 
 /** True if the ticket is of another cluster, or of a topic that had this name before. */
-export function isOfOtherTopic({ topicTag }: Ticket, now: TopicFacts): boolean {
+export function isOfOtherTopic({ topicTag }: IdempotencyToken, now: TopicFacts): boolean {
   return topicTag !== null && now.topicTag !== null && topicTag !== now.topicTag
 }
 
 /** Returns whether the producer of a ticket has an epoch left for another request. */
-export function hasSuccessor({ producerEpoch }: Ticket): boolean {
+export function hasSuccessor({ producerEpoch }: IdempotencyToken): boolean {
   return producerEpoch < EPOCH_MAX
 }

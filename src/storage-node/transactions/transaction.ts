@@ -79,7 +79,7 @@ export function needsNewId(known: Transaction | null, clonedAt?: number): boolea
  * Makes a producer the owner of the id. The owner before it is fenced, and its open transaction is aborted. The rules are those of Kafka's
  * `TransactionCoordinator` (KIP-98), and of KIP-360 for producers that go on after an error.
  */
-export function owned(
+export function initProducerId(
   known: Transaction | null,
   { claim, timeoutMs, newId, clonedAt }: Beginning,
   now: number,
@@ -116,7 +116,12 @@ export function abortedByUs(known: Transaction, now: number): Transaction {
 }
 
 /** Adds partitions that the producer is going to write to. The first ones begin the transaction. */
-export function extended(known: Transaction | null, owner: Owner, added: Partitions, now: number): Decision {
+export function addPartitionsToTxn(
+  known: Transaction | null,
+  owner: Owner,
+  added: Partitions,
+  now: number,
+): Decision {
   const fault = faultOf(known, owner)
   if (fault !== null) return fault
 
@@ -135,12 +140,7 @@ export function extended(known: Transaction | null, owner: Owner, added: Partiti
 }
 
 /** Commits or aborts a transaction for its producer. Once that is written, nothing can change it any more. */
-export function decided(
-  known: Transaction | null,
-  owner: Owner,
-  isCommitted: boolean,
-  now: number,
-): Decision {
+export function endTxn(known: Transaction | null, owner: Owner, isCommitted: boolean, now: number): Decision {
   const fault = ownerFault(known, owner)
   if (fault !== null) return fault
 
@@ -164,11 +164,11 @@ export type Ending = {
 }
 
 /**
- * Does the same as {@link decided} for producers that get a new epoch for each transaction (`transaction.version` 2, KIP-890). The new epoch fences
+ * Does the same as {@link endTxn} for producers that get a new epoch for each transaction (`transaction.version` 2, KIP-890). The new epoch fences
  * late records, so they cannot get into the next transaction. For this reason a transaction can be aborted before any of its records has arrived:
  * they may still be on their way.
  */
-export function decidedWithEpoch(
+export function endTxnWithEpoch(
   known: Transaction | null,
   owner: Owner,
   { isCommitted, newId }: Ending,

@@ -8,11 +8,11 @@ import { UNKNOWN } from '../broker/peer-client.ts'
 import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
 import { serveTargets } from '../delayed-records/target-side.ts'
 import type { TargetParts } from '../delayed-records/target-writer.ts'
-import type { LetterWriterParts } from '../delivery/letter-writer.ts'
-import { LetterWriter } from '../delivery/letter-writer.ts'
+import type { DeadLetterWriterParts } from '../delivery/letter-writer.ts'
+import { DeadLetterWriter } from '../delivery/letter-writer.ts'
 import { QueueLeaders } from '../jobs/leader/leader-client.ts'
-import { serveSchedules } from '../jobs/leader/schedule-requests.ts'
-import { Schedules, type SchedulesParts } from '../jobs/leader/schedules.ts'
+import { serveQueueLogs } from '../jobs/leader/queue-log-requests.ts'
+import { QueueLogs, type QueueLogsParts } from '../jobs/leader/queue-logs.ts'
 import { logOfQueue } from '../jobs/log/log-of-queue.ts'
 import { serveRecordFates } from '../jobs/migration/record-fates.ts'
 import { serveOldRecords } from '../jobs/migration/share-side.ts'
@@ -24,15 +24,15 @@ import { ShareGroupClient } from '../share-groups/share-group-client.ts'
 import { ShareLeaders, type ShareLeadersParts } from '../share-groups/share-leaders.ts'
 
 export type JobsParts = Pick<ShareLeadersParts, 'onLetterFault'> &
-  Pick<LetterWriterParts, 'createLetterTopic'> & {
+  Pick<DeadLetterWriterParts, 'createLetterTopic'> & {
     readonly broker: Broker
     readonly groups: GroupCoordinator
-    readonly budgets: ShareLeadersParts['budgets'] & SchedulesParts['budgets']
+    readonly budgets: ShareLeadersParts['budgets'] & QueueLogsParts['budgets']
     /** Appends a batch at the leader of a partition, on any node. */
     readonly send: TargetParts['send']
     readonly newProducerId: TargetParts['newProducerId']
-    readonly oldLetters: SchedulesParts['oldLetters']
-    readonly onEviction?: SchedulesParts['onEviction']
+    readonly oldLetters: QueueLogsParts['oldLetters']
+    readonly onEviction?: QueueLogsParts['onEviction']
     readonly topics: Topics
   }
 
@@ -40,7 +40,7 @@ export type JobsParts = Pick<ShareLeadersParts, 'onLetterFault'> &
 export class Jobs {
   /** The share partitions and the schedules that this node leads. */
   readonly shares: ShareLeaders
-  readonly schedules: Schedules
+  readonly schedules: QueueLogs
   readonly receiver: Receiver
   readonly leaders: QueueLeaders
   readonly groups: ShareGroupClient
@@ -50,7 +50,7 @@ export class Jobs {
 
   constructor({ groups, send, newProducerId, onEviction, oldLetters, topics, ...parts }: JobsParts) {
     const { broker, budgets } = parts
-    const letterWriter = new LetterWriter({
+    const letterWriter = new DeadLetterWriter({
       ...parts,
       async produce(topic, partition, batch) {
         const written = await send(topic, partition, batch)
@@ -58,7 +58,7 @@ export class Jobs {
       },
     })
     this.shares = new ShareLeaders({ ...parts, shareStore: groups.shareStore, letterWriter })
-    this.schedules = new Schedules({
+    this.schedules = new QueueLogs({
       broker,
       budgets,
       target: { send, newProducerId },
@@ -75,7 +75,7 @@ export class Jobs {
       },
       oldLetters,
     })
-    serveSchedules(broker, this.schedules)
+    serveQueueLogs(broker, this.schedules)
     serveTargets(broker)
     serveEvents(broker, bytes => (this.fetchedBytes += bytes))
     serveLeaderEpochs(broker)
@@ -94,13 +94,13 @@ export class Jobs {
   }
 
   /** {@link RetentionParts.unfinishedFrom} */
-  async unfinishedFrom(held: LocalPartition, group: string): Promise<() => number> {
+  async unfinishedFrom(hosted: LocalPartition, group: string): Promise<() => number> {
     const { image } = this.shares.broker.clusterView
-    const queues = subscriptionsTo(image, image.topicById(held.topicId)?.name ?? '')
-    const cursors = await Promise.all(queues.map(queue => this.cursorOf(queue, { id: held.topicId })))
-    const needed = Math.min(...cursors.map(cursor => cursor?.neededFrom[held.id] ?? 0))
+    const queues = subscriptionsTo(image, image.topicById(hosted.topicId)?.name ?? '')
+    const cursors = await Promise.all(queues.map(queue => this.cursorOf(queue, { id: hosted.topicId })))
+    const needed = Math.min(...cursors.map(cursor => cursor?.neededFrom[hosted.id] ?? 0))
     if (group === '' || hasSubscription(image, group)) return () => needed
-    const ofGroup = await this.shares.unfinishedFrom(held, group)
+    const ofGroup = await this.shares.unfinishedFrom(hosted, group)
     return () => Math.min(needed, ofGroup())
   }
 

@@ -1,7 +1,7 @@
 import { type AssembledNode, assembleStorageNode } from '../../../src/server/storage/assembly.ts'
 import type { AssemblyEvents, AssemblyWorld } from '../../../src/server/storage/assembly-parts.ts'
+import { type ForeignNode, ForeignNodes } from '../../../src/shared/base/foreign-nodes.ts'
 import { pool } from '../../../src/shared/base/memory-pool.ts'
-import { type Stranger, Strangers } from '../../../src/shared/base/strangers.ts'
 import type { ObjectStore } from '../../../src/shared/io/bucket.ts'
 import type { Clock } from '../../../src/shared/io/clock.ts'
 import type { ClusterKey } from '../../../src/shared/io/cluster-key.ts'
@@ -11,7 +11,7 @@ import type { Image } from '../../../src/shared/metadata/image.ts'
 import type { Broker } from '../../../src/storage-node/broker/broker.ts'
 import { KeptLogs } from '../../../src/storage-node/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../../src/storage-node/broker/events.ts'
-import { type HeldPartition, heldOf } from '../../../src/storage-node/broker/held-partition.ts'
+import { type HostedPartition, hostedOf } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { KAFKA_LISTENER } from '../../../src/storage-node/broker/listener.ts'
 import { type TierOptions, WITHOUT_BUCKET } from '../../../src/storage-node/broker/tiers/tiers.ts'
 import type { LostTransaction } from '../../../src/storage-node/coordinators/transactions/lost-transactions.ts'
@@ -67,7 +67,7 @@ export type BrokerProcessParts = {
   readonly offset: number
   /** Called when a request is served. `from`: the place of its sender on the wire. */
   readonly served: (from: number, what: string) => void
-  readonly refused: (stranger: Stranger) => void
+  readonly refused: (stranger: ForeignNode) => void
   readonly events: BrokerEvents
   readonly observer: ReplicaObserver
   readonly checkLog: FollowedLogsParts['check']
@@ -216,7 +216,7 @@ export class BrokerProcess implements Site {
       node: events,
       records: replication,
       tiers: tiers?.eventsOf(this.machine.id) ?? WITHOUT_BUCKET.events,
-      strangers: new Strangers(() => this.clock.epoch(), refused),
+      strangers: new ForeignNodes(() => this.clock.epoch(), refused),
       observer: held => this.#watched.changed(held),
       transactionLost,
       log: () => {},
@@ -226,8 +226,8 @@ export class BrokerProcess implements Site {
   }
 
   /** The replicas of this process, with their logs and their state. */
-  get replicas(): HeldPartition[] {
-    return Array.from(this.broker?.replicas ?? [], heldOf)
+  get replicas(): HostedPartition[] {
+    return Array.from(this.broker?.replicas ?? [], hostedOf)
   }
 
   /** The checks read all logs before the broker holds them. So it hears only now what they have found. */
@@ -326,7 +326,7 @@ export class BrokerProcess implements Site {
   /** Deletes the older half of a partition's records, as retention does. */
   async #deleteRecords({ key }: { key: string }): Promise<Answer> {
     const [topicId, partition] = key.split('/') as [string, string]
-    const held = this.broker?.held(topicId, Number(partition))
+    const held = this.broker?.hosted(topicId, Number(partition))
     if (held?.isLeader !== true) return { status: 503, body: null }
     const before = Math.ceil((held.start + held.highWatermark) / 2)
     this.#parts.tiers?.deletes(key, before)

@@ -7,7 +7,7 @@ import { checkStorageSender } from '../../../src/metadata-node/rest-api/check-se
 import type { Context } from '../../../src/metadata-node/rest-api/context.ts'
 import { METADATA, metadataSessionApi } from '../../../src/metadata-node/rest-api/metadata-api.ts'
 import { BrokerSessions } from '../../../src/server/metadata/broker-sessions.ts'
-import { type Sender, Strangers } from '../../../src/shared/base/strangers.ts'
+import { ForeignNodes, type Sender } from '../../../src/shared/base/foreign-nodes.ts'
 import type { ClusterKey } from '../../../src/shared/io/cluster-key.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
@@ -74,7 +74,7 @@ export class ControllerDesk implements Site {
       clusterId: consensus.configuration?.clusterId ?? null,
     })
     const http = new VirtualHttp(wire, this, sender).client
-    const strangers = new Strangers(
+    const strangers = new ForeignNodes(
       () => clock.epoch(),
       () => {},
     )

@@ -1,4 +1,4 @@
-import type { Stranger } from '../../../src/shared/base/strangers.ts'
+import type { ForeignNode } from '../../../src/shared/base/foreign-nodes.ts'
 import type { Command } from '../../../src/shared/metadata/command.ts'
 import type { Image } from '../../../src/shared/metadata/image.ts'
 import type { Partition } from '../../../src/shared/metadata/table/partition-table.ts'
@@ -35,5 +35,5 @@ export type Layer = {
   versionSeen?(image: Image, command: Command): void
   partitionChanged?(image: Image, before: Partition | null, now: Partition): void
   /** Returns whether a broker was right to refuse this node. */
-  expectsRefusal?(brokerId: number, stranger: Stranger): boolean
+  expectsRefusal?(brokerId: number, stranger: ForeignNode): boolean
 }

@@ -1,11 +1,11 @@
 import type { ControllerEvents } from '../../../src/metadata-node/controller/events.ts'
-import type { Stranger } from '../../../src/shared/base/strangers.ts'
+import type { ForeignNode } from '../../../src/shared/base/foreign-nodes.ts'
 import type { Command } from '../../../src/shared/metadata/command.ts'
 import type { Image } from '../../../src/shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../src/shared/metadata/internal-topics.ts'
 import { countOf, membersOf } from '../../../src/shared/metadata/replication.ts'
 import type { RecordEvents, ReplicationEvents } from '../../../src/storage-node/broker/events.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import type { BrokerEvents } from '../../../src/storage-node/node/events.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
@@ -176,7 +176,7 @@ export class BrokerRun extends Run {
     )
   }
 
-  #refused(brokerId: number, stranger: Stranger): void {
+  #refused(brokerId: number, stranger: ForeignNode): void {
     if (this.layers.some(layer => layer.expectsRefusal?.(brokerId, stranger))) return
     this.witness.fail(
       new Violation(
@@ -385,7 +385,7 @@ export class BrokerRun extends Run {
       lagMs: this.brokerPlan.limits.broker.lagMs,
     })
     return {
-      changed: (held: HeldPartition) => {
+      changed: (held: HostedPartition) => {
         lags.watch(held)
         this.#guarded(() => this.#ends.check(held))
       },
@@ -442,7 +442,7 @@ export class BrokerRun extends Run {
         this.coverage.add('logsTruncated')
         note('cuts')(event)
       },
-      copiedAnew: event => {
+      copiedAgain: event => {
         this.coverage.add('logsCopiedAnew')
         note('copies anew')(event)
       },

@@ -1,4 +1,4 @@
-import type { Sender } from '../../../src/shared/base/strangers.ts'
+import type { Sender } from '../../../src/shared/base/foreign-nodes.ts'
 import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/shared/io/http-client.ts'
 import { nodeAt } from './addresses.ts'
 import type { Caller, Wire } from './wire.ts'

@@ -1,4 +1,4 @@
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { type StoredLog, storedLog } from './stored-log.ts'
 
@@ -13,7 +13,7 @@ export type ActingReplica = {
 /** Hears what leaders do, as seen from outside. */
 export type ReplicaObserver = {
   /** Called for followers, too. */
-  changed(held: HeldPartition): void
+  changed(held: HostedPartition): void
   leads(replica: ActingReplica): void
   leadsNoMore(replica: ActingReplica): void
   commits(replica: ActingReplica): void
@@ -33,7 +33,7 @@ export class WatchedReplicas {
     this.#observer = observer
   }
 
-  changed(held: HeldPartition): void {
+  changed(held: HostedPartition): void {
     this.#observer.changed(held)
 
     const { isLeader, epoch, highWatermark } = held.replica

@@ -1,4 +1,4 @@
-import type { Sender } from '../../../src/shared/base/strangers.ts'
+import type { Sender } from '../../../src/shared/base/foreign-nodes.ts'
 import type { ClientSocket } from '../../../src/shared/io/request-client.ts'
 import type { Chance } from '../../harness/chance.ts'
 import type { Links } from '../world/links.ts'

@@ -1,5 +1,5 @@
 import type { ControllerEvents } from '../../../src/metadata-node/controller/events.ts'
-import type { Stranger } from '../../../src/shared/base/strangers.ts'
+import type { ForeignNode } from '../../../src/shared/base/foreign-nodes.ts'
 import { ClusterKey } from '../../../src/shared/io/cluster-key.ts'
 import type { RecordEvents, ReplicationEvents } from '../../../src/storage-node/broker/events.ts'
 import type { BrokerEvents } from '../../../src/storage-node/node/events.ts'
@@ -30,7 +30,7 @@ export type WorldObserver = {
   readonly started: BrokerProcessParts['started']
   /** Called when a storage node has served a request of a node of the other cluster: the clone, or its original. */
   servedOtherCluster(brokerId: number, from: number, what: string): void
-  refused(brokerId: number, stranger: Stranger): void
+  refused(brokerId: number, stranger: ForeignNode): void
   readonly transactionLost: BrokerProcessParts['transactionLost']
   copied(brokerId: number, version: number, hash: string): void
   /** Called when the disk of a storage node has failed, and its process cannot go on. */

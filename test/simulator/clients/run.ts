@@ -3,7 +3,7 @@ import {
   INTERNAL_PARTITIONS,
   TRANSACTIONS_TOPIC,
 } from '../../../src/shared/metadata/internal-topics.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { BrokerLiveness } from '../brokers/liveness.ts'
 import { type BrokerPlan, drawBrokerPlan, NEWEST, withoutLoss } from '../brokers/plan.ts'
@@ -91,7 +91,7 @@ export class ClientsRun extends BrokerRun {
   }
 
   /** Calls back with each replica that transactions write to. */
-  #eachReplica(check: (held: HeldPartition, log: StoredLog, committed: CommittedRecords) => void): void {
+  #eachReplica(check: (held: HostedPartition, log: StoredLog, committed: CommittedRecords) => void): void {
     for (const { process, logs } of this.world.machines)
       for (const held of process?.replicas ?? []) {
         const { name = '' } = process!.copy.image.topicById(held.topicId) ?? {}

@@ -1,4 +1,4 @@
-import type { Stranger } from '../../../src/shared/base/strangers.ts'
+import type { ForeignNode } from '../../../src/shared/base/foreign-nodes.ts'
 import { isOfClone, nodeAt } from '../brokers/addresses.ts'
 import type { Layer } from '../brokers/layer.ts'
 import type { BrokerRun } from '../brokers/run.ts'
@@ -26,7 +26,7 @@ export class Cloning implements Layer {
     })
   }
 
-  expectsRefusal(brokerId: number, stranger: Stranger): boolean {
+  expectsRefusal(brokerId: number, stranger: ForeignNode): boolean {
     if (!isOfClone(nodeAt(stranger.url!).nodeId)) return false
     this.#run.trace.note(brokerId, 'refuses', () => JSON.stringify(stranger))
     this.#run.coverage.add(stranger.kind === 'metadata' ? 'clonedControllersRefused' : 'clonedBrokersRefused')

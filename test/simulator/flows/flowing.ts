@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ChildrenPage } from 'dmq-wire/rest/flow-schemas'
 import type { ChangeOf } from 'dmq-wire/rest/job-change-schemas'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
@@ -12,7 +12,7 @@ import { FlowInvariants, type FlowJob, jobsIn, runIdIn } from '../invariants/flo
 import { violated } from '../invariants/violation.ts'
 import { HISTORY_MS_MIN } from '../job-internals.ts'
 import { changeAll, redrive } from '../queues/bulk-changes.ts'
-import { LETTER_TOPIC } from '../queues/create-queue.ts'
+import { DEAD_LETTER_TOPIC } from '../queues/create-queue.ts'
 import type { Client } from '../queues/queue-calls.ts'
 import { LOCK_MS, QueueLayer } from '../queues/queue-layer.ts'
 import type { RestoredCluster } from '../restores/restored-cluster.ts'
@@ -22,7 +22,7 @@ import { isStored, runShortOfMemory, SHORTAGE_MS_MAX, SPARE_ROWS } from './short
 import { DRAIN_MS, statusOf, unrestOf } from './unrest.ts'
 
 const QUEUES = ['flows-a', 'flows-b']
-const WITH_LETTERS = { [LETTER_TOPIC]: 'dlq.flows' }
+const WITH_LETTERS = { [DEAD_LETTER_TOPIC]: 'dlq.flows' }
 const WORKERS = 3
 /** A shortage waits no longer for its flow. */
 const STORED_MS = 100
@@ -30,7 +30,7 @@ const ENDS = ['fails', 'fails', 'isLate', 'crashes', ...Array<string>(14).fill('
 
 /** Flows over two queues, whose jobs fail, stall, add children, and are retried, redriven, cancelled, removed and purged. */
 export class Flowing extends QueueLayer {
-  readonly restoredTopics = QUEUES.flatMap(queue => [queue, scheduleNameOf(queue)])
+  readonly restoredTopics = QUEUES.flatMap(queue => [queue, queueLogNameOf(queue)])
   readonly #judge = new FlowInvariants(() => this.run.timeline.now)
   /** The purges that may still take effect. */
   #purges = 0

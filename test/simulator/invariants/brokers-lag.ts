@@ -1,5 +1,5 @@
 import { membersOf } from '../../../src/shared/metadata/replication.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { excused } from '../excuses.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
@@ -22,33 +22,33 @@ export type LagInvariantsParts = {
 /** Checks that a healthy replica stays in its ISR: no leader puts out a follower that was caught up within the lag time. */
 export class LagInvariants {
   readonly #parts: LagInvariantsParts
-  readonly #watched = new WeakSet<HeldPartition>()
-  readonly #caughtUp = new WeakMap<HeldPartition, CaughtUp>()
+  readonly #watched = new WeakSet<HostedPartition>()
+  readonly #caughtUp = new WeakMap<HostedPartition, CaughtUp>()
 
   constructor(parts: LagInvariantsParts) {
     this.#parts = parts
   }
 
-  watch(held: HeldPartition): void {
-    if (this.#watched.has(held)) return
-    this.#watched.add(held)
-    this.#watchAppends(held)
-    this.#watchProposals(held)
+  watch(hosted: HostedPartition): void {
+    if (this.#watched.has(hosted)) return
+    this.#watched.add(hosted)
+    this.#watchAppends(hosted)
+    this.#watchProposals(hosted)
   }
 
-  #watchAppends(held: HeldPartition): void {
+  #watchAppends(hosted: HostedPartition): void {
     const { now, lagMs, silenceEnded } = this.#parts
-    const { appendAsLeader } = held
+    const { appendAsLeader } = hosted
     let last = { epoch: -1, at: 0 }
-    held.appendAsLeader = (batch, options) => {
-      const { end, highWatermark, replica } = held
-      const result = appendAsLeader.call(held, batch, options)
-      if (held.end === end) return result
+    hosted.appendAsLeader = (batch, options) => {
+      const { end, highWatermark, replica } = hosted
+      const result = appendAsLeader.call(hosted, batch, options)
+      if (hosted.end === end) return result
 
       const append = { epoch: replica.epoch, at: now() }
       // A commit from an earlier epoch says nothing about the followers of this one.
       if (last.epoch === append.epoch && highWatermark === end) {
-        this.#caughtUp.set(held, append)
+        this.#caughtUp.set(hosted, append)
         if (append.at - last.at > lagMs) silenceEnded()
       }
       last = append
@@ -56,34 +56,34 @@ export class LagInvariants {
     }
   }
 
-  #watchProposals(held: HeldPartition): void {
-    const { isrToPropose, replica } = held
-    held.isrToPropose = (clusterView, lagMs, now) => {
+  #watchProposals(hosted: HostedPartition): void {
+    const { isrToPropose, replica } = hosted
+    hosted.isrToPropose = (clusterView, lagMs, now) => {
       const before = replica.proposal
-      const proposal = isrToPropose.call(held, clusterView, lagMs, now)
+      const proposal = isrToPropose.call(hosted, clusterView, lagMs, now)
       if (proposal === null || proposal === before) return proposal
 
       const stays = (id: number): boolean => proposal.members.some(({ brokerId }) => brokerId === id)
       for (const id of membersOf(replica.partition.replicas, replica.partition.isr))
         if (!stays(id))
           this.#parts.guarded(() =>
-            this.#checkRemoval(held, id, clusterView.image.broker(id)?.fault?.copies === false),
+            this.#checkRemoval(hosted, id, clusterView.image.broker(id)?.fault?.copies === false),
           )
       return proposal
     }
   }
 
-  #checkRemoval(held: HeldPartition, followerId: number, cannotCopy: boolean): void {
-    const caughtUp = this.#caughtUp.get(held)
-    if (caughtUp?.epoch !== held.replica.epoch) return
+  #checkRemoval(hosted: HostedPartition, followerId: number, cannotCopy: boolean): void {
+    const caughtUp = this.#caughtUp.get(hosted)
+    if (caughtUp?.epoch !== hosted.replica.epoch) return
     const behindMs = this.#parts.now() - caughtUp.at
     if (
       behindMs + TICK_MS < this.#parts.lagMs &&
-      !excused('follower-cannot-copy', cannotCopy, `${followerId} of ${keyOf(held)}`)
+      !excused('follower-cannot-copy', cannotCopy, `${followerId} of ${keyOf(hosted)}`)
     )
       violated(
         'B14',
-        `broker ${held.replica.brokerId} puts ${followerId} out of the ISR of ${keyOf(held)}, which was caught up ${behindMs.toFixed(0)} ms ago`,
+        `broker ${hosted.replica.brokerId} puts ${followerId} out of the ISR of ${keyOf(hosted)}, which was caught up ${behindMs.toFixed(0)} ms ago`,
       )
   }
 }

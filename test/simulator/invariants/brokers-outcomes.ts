@@ -1,5 +1,5 @@
 import type { EndMarker } from '../../../src/shared/protocol/kafka/end-marker.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { DELETED, LOST, type StoredLog, type StoredRecord } from '../brokers/stored-log.ts'
 import { excused } from '../excuses.ts'
 import { keyOf } from './brokers-names.ts'
@@ -26,12 +26,16 @@ export function outcomeOf(committed: CommittedRecords, offset: number, end = com
  * compacted. All replicas are held against the same committed records, so they agree.
  */
 export function checkOutcomes(
-  held: HeldPartition,
+  hosted: HostedPartition,
   { records }: StoredLog,
   committed: CommittedRecords,
 ): void {
-  const { transactions } = held.log
-  for (let offset = held.localStart; offset < Math.min(held.lastStableOffset, committed.length); offset++) {
+  const { transactions } = hosted.log
+  for (
+    let offset = hosted.localStart;
+    offset < Math.min(hosted.lastStableOffset, committed.length);
+    offset++
+  ) {
     const record = records[offset]!
     // What lies in files is checked when it is read.
     const mayBePaged =
@@ -41,30 +45,33 @@ export function checkOutcomes(
       .abortedLately(offset, offset + 1)
       .some(one => one.producerId === record.transactionOf)
     const [shown, outcome] = [isHidden ? 'aborted' : 'committed', outcomeOf(committed, offset)]
-    if (shown !== outcome) wrong(held, `takes record ${offset} for ${shown}, and it is ${outcome}`)
+    if (shown !== outcome) wrong(hosted, `takes record ${offset} for ${shown}, and it is ${outcome}`)
   }
 
-  const end = Math.min(held.highWatermark, committed.length)
+  const end = Math.min(hosted.highWatermark, committed.length)
   for (const { first } of transactions.open.values())
     if (first < end && outcomeOf(committed, first, end) !== 'open')
-      wrongUnlessDamaged(held, `takes the transaction of record ${first} for open, and has passed its marker`)
+      wrongUnlessDamaged(
+        hosted,
+        `takes the transaction of record ${first} for open, and has passed its marker`,
+      )
 }
 
 /** Checks a replica that has had time to be repaired: it has no doubts, and knows where each producer goes on. */
-export function checkAtRest(held: HeldPartition, committed: CommittedRecords): void {
-  if (held.end > committed.length) return
-  const [doubt] = held.transactionsInDoubt
+export function checkAtRest(hosted: HostedPartition, committed: CommittedRecords): void {
+  if (hosted.end > committed.length) return
+  const [doubt] = hosted.transactionsInDoubt
   if (doubt !== undefined)
-    wrongUnlessDamaged(held, `does not know how the transaction of record ${doubt.first} has ended`)
+    wrongUnlessDamaged(hosted, `does not know how the transaction of record ${doubt.first} has ended`)
 
   const lastOf = new Map<number, StoredRecord>()
-  for (const { record } of committed.slice(held.start, held.end)) {
+  for (const { record } of committed.slice(hosted.start, hosted.end)) {
     if (record.numbered !== undefined) lastOf.set(Number.parseInt(record.numbered.producer, 10), record)
-    if (record.ends !== undefined) checkMarker(held, record.ends)
+    if (record.ends !== undefined) checkMarker(hosted, record.ends)
   }
 
   for (const [id, { numbered }] of lastOf) {
-    const known = held.log.producers.of(id)
+    const known = hosted.log.producers.of(id)
     const epoch = Number(numbered!.producer.split('/')[1])
     const isRight =
       known?.epoch === epoch
@@ -72,26 +79,28 @@ export function checkAtRest(held: HeldPartition, committed: CommittedRecords): v
         : (known?.epoch ?? -1) > epoch
     if (!isRight)
       wrongUnlessDamaged(
-        held,
+        hosted,
         `knows ${JSON.stringify(known)} of a producer that is at ${JSON.stringify(numbered)}`,
       )
   }
 }
 
-function checkMarker(held: HeldPartition, { producerId, producerEpoch }: EndMarker): void {
-  const epoch = held.log.producers.of(producerId)?.epoch ?? -1
+function checkMarker(hosted: HostedPartition, { producerId, producerEpoch }: EndMarker): void {
+  const epoch = hosted.log.producers.of(producerId)?.epoch ?? -1
   if (epoch < producerEpoch)
     wrongUnlessDamaged(
-      held,
+      hosted,
       `has epoch ${epoch} for producer ${producerId}, and a marker has ${producerEpoch}`,
     )
 }
 
-function wrongUnlessDamaged(held: HeldPartition, text: string): void {
-  if (!excused('damaged-replica-in-doubt', held.isDamaged, `${keyOf(held)} on ${held.replica.brokerId}`))
-    wrong(held, text)
+function wrongUnlessDamaged(hosted: HostedPartition, text: string): void {
+  if (
+    !excused('damaged-replica-in-doubt', hosted.isDamaged, `${keyOf(hosted)} on ${hosted.replica.brokerId}`)
+  )
+    wrong(hosted, text)
 }
 
-function wrong(held: HeldPartition, text: string): never {
-  return violated('P22', `the replica of ${keyOf(held)} on broker ${held.replica.brokerId} ${text}`)
+function wrong(hosted: HostedPartition, text: string): never {
+  return violated('P22', `the replica of ${keyOf(hosted)} on broker ${hosted.replica.brokerId} ${text}`)
 }

@@ -4,7 +4,7 @@ import type { TierRow } from '../../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../../src/shared/metadata/tier-config.ts'
 import { uncleanElectionAllowed } from '../../../src/shared/metadata/topic-config.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../src/shared/protocol/kafka/record-batch.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { decodeFooter, type Footer, footerBytesBy } from '../../../src/storage-node/tiers/footer.ts'
 import { clusterFolderIn } from '../../../src/storage-node/tiers/keys.ts'
 import { same, show, storedIn } from '../brokers/stored-log.ts'
@@ -65,7 +65,7 @@ export class RestoreInvariants {
   }
 
   /** Checks the first leader of each partition. */
-  leads(held: HeldPartition): void {
+  leads(held: HostedPartition): void {
     const key = keyOf(held)
     const topic = this.#image.topicById(held.topicId)
     if (this.#first.has(key) || topic?.rows[held.id] === undefined) return
@@ -116,7 +116,7 @@ export class RestoreInvariants {
     return this.#snapshots.brokers.keys().some(id => this.#image.broker(id) === undefined)
   }
 
-  #checkBounds(held: HeldPartition, name: string, row: TierRow | null): void {
+  #checkBounds(held: HostedPartition, name: string, row: TierRow | null): void {
     const key = keyOf(held)
     if (row !== null && held.end < row.end)
       violated(
@@ -147,7 +147,7 @@ export class RestoreInvariants {
   }
 
   /** Reads the promised records of a leader from both tiers. Resolves with false if it cannot give them now. */
-  async read(held: HeldPartition): Promise<boolean> {
+  async read(held: HostedPartition): Promise<boolean> {
     const key = keyOf(held)
     const wanted = this.#snapshots.promised.get(key) ?? []
     const end = this.#first.get(key)?.promised ?? 0

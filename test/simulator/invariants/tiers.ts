@@ -9,10 +9,10 @@ import {
   headerOf,
   lastOffsetOf,
 } from '../../../src/shared/protocol/kafka/record-batch.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { isUnreadable, type ReadResult } from '../../../src/storage-node/broker/partition-reads.ts'
 import { decodeFooter, type Footer } from '../../../src/storage-node/tiers/footer.ts'
-import { folderIn, nameIn, replacementIn } from '../../../src/storage-node/tiers/keys.ts'
+import { folderIn, nameIn, parseReplacementName } from '../../../src/storage-node/tiers/keys.ts'
 import { rangesWithout } from '../../../src/storage-node/tiers/offset-ranges.ts'
 import { type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
 import { excused } from '../excuses.ts'
@@ -56,7 +56,7 @@ export class TierInvariants {
   readonly #count: (counter: keyof typeof TIER_COUNTERS) => void
   readonly #tiers = new Map<string, Tier>()
   readonly #footers = new Map<string, Footer>()
-  readonly #looksBehind = new WeakMap<HeldPartition, number>()
+  readonly #looksBehind = new WeakMap<HostedPartition, number>()
   #image: Image | null = null
 
   constructor(
@@ -197,12 +197,12 @@ export class TierInvariants {
     return (
       rangesWithout(
         [span],
-        beside.flatMap(other => replacementIn(other) ?? []),
+        beside.flatMap(other => parseReplacementName(other) ?? []),
       ).length === 0
     )
   }
 
-  checkReplica(held: HeldPartition, serves: boolean): void {
+  checkReplica(held: HostedPartition, serves: boolean): void {
     const topic = this.#image?.topicById(held.topicId)
     if (topic === undefined) return
     const [key, { start, localStart }] = [keyOf(held), held]
@@ -227,7 +227,7 @@ export class TierInvariants {
   }
 
   /** Reads from a replica, and checks what it gives. */
-  async read(held: HeldPartition, offset: number): Promise<ReadResult> {
+  async read(held: HostedPartition, offset: number): Promise<ReadResult> {
     const [key, { number }] = [keyOf(held), held.log]
     const { records } = this.#of(key)
     const found = await held.read({ offset, bytesMax: 500, upTo: 'highWatermark' })
@@ -248,7 +248,7 @@ export class TierInvariants {
   }
 
   /** Reads all that a leader has evicted, from a bucket that is well. */
-  async readAll(held: HeldPartition): Promise<void> {
+  async readAll(held: HostedPartition): Promise<void> {
     const first = (): number => Math.max(held.start, this.#of(keyOf(held)).expiredBefore)
     excused('expiry-forgotten', held.start < Math.min(first(), held.localStart), keyOf(held))
     for (let offset = first(); offset < held.localStart && held.isLeader;) {

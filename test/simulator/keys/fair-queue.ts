@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import { KeyInvariants, type KeyPlan } from '../invariants/keys.ts'
 import { violated } from '../invariants/violation.ts'
@@ -42,7 +42,7 @@ export class FairQueue extends QueueLayer {
 
   #look(): void {
     const before = this.#judge.choices
-    const committed = this.truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
+    const committed = this.truth.committed({ topic: queueLogNameOf(QUEUE), partition: 0 })
     this.#judge.read(committed ?? [], this.run.timeline.now)
     if (this.#judge.choices > before) this.run.coverage.add('fairChoices')
   }

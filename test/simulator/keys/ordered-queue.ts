@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { KafkaClient } from '../clients/kafka-client.ts'
 import { excused } from '../excuses.ts'
@@ -56,7 +56,7 @@ export class OrderedQueue extends QueueLayer {
   async #send(key: string, client: Client): Promise<void> {
     const index = this.#newJob(key, false)
     const job = this.#jobs[index]!
-    const schedule = () => this.truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 })
+    const schedule = () => this.truth.committed({ topic: queueLogNameOf(QUEUE), partition: 0 })
     const from = schedule().length
     job.mayBePassed = !this.isAtPeace
     const [result] = await this.calls.change(QUEUE, client, [{ add: { key, value: `${QUEUE}${index}` } }])

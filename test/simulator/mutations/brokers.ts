@@ -170,21 +170,21 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     edits: [
       {
         file: FETCHER,
-        find: 'if (held.durableEnd < held.end) this',
-        replace: 'if (held.durableEnd < 0) this',
+        find: 'if (hosted.durableEnd < hosted.end) this',
+        replace: 'if (hosted.durableEnd < 0) this',
       },
       {
         file: FETCHER,
-        find: 'else if (held.end > followed.told.offset) this.#settling.add(followed)',
-        replace: 'else if (held.end > followed.told.offset) this.#name(followed)',
+        find: 'else if (hosted.end > followed.requested.offset) this.#awaitingSync.add(followed)',
+        replace: 'else if (hosted.end > followed.requested.offset) this.#queueFetch(followed)',
       },
     ],
   },
   mutation(
     'L37: a fetch counts as progress though the log parts from the leader',
     'src/storage-node/broker/replication/replica-session.ts',
-    'if (wanted.fetchOffset < held.localStart || divergence(held, wanted) !== null)',
-    'if (wanted.fetchOffset < held.localStart)',
+    'if (wanted.fetchOffset < hosted.localStart || divergence(hosted, wanted) !== null)',
+    'if (wanted.fetchOffset < hosted.localStart)',
   ),
   mutation(
     'L34: a follower goes back one epoch at most',
@@ -198,7 +198,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     mutation(
       'a late answer is taken for a gap of the leader',
       FETCHER,
-      '    if (isForLongerLog(held, bytes, fetched.gapFrom)) return\n',
+      '    if (predatesTruncation(hosted, bytes, fetched.gapFrom)) return\n',
       '',
       3,
     ),
@@ -215,7 +215,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
       'src/storage-node/broker/cleanup/compactor.ts',
-      'compactedElsewhere = await compactedEnds.ofOthers(held)',
+      'compactedElsewhere = await compactedEnds.ofOthers(hosted)',
       'compactedElsewhere = Infinity',
     ),
   ),
@@ -227,7 +227,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'L27: a failed write counts as done',
-    'src/storage-node/records/journal/journal-part.ts',
+    'src/storage-node/records/journal/journal-file.ts',
     'await this.file.writeDurably(memory, position)',
     'await this.file.writeDurably(memory, position).catch(() => {})',
   ),

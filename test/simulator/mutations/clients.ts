@@ -20,15 +20,15 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   mutation(
     'members hear what they get before that is committed',
     'src/storage-node/coordinators/groups/group-members.ts',
-    '(await write(kept, [groupRecord(kept.id, stored)])) ?? false',
-    'write(kept, [groupRecord(kept.id, stored)]) !== null',
+    '(await write(loaded, [groupRecord(loaded.id, stored)])) ?? false',
+    'write(loaded, [groupRecord(loaded.id, stored)]) !== null',
   ),
   mutation(
     'a new coordinator reads only what it knows to be committed',
     'src/storage-node/coordinators/runtime/coordinator-log.ts',
-    `    const { end } = held
+    `    const { end } = hosted
     if (!(await this.#isCommitted(end)))`,
-    `    const end = held.highWatermark
+    `    const end = hosted.highWatermark
     if (!(await this.#isCommitted(end)))`,
   ),
   mutation(
@@ -85,7 +85,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     mutation(
       'a marker counts before it is committed',
       'src/storage-node/coordinators/transactions/marker-writer.ts',
-      'return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))',
+      'return new Promise(resolve => hosted.whenCommitted(result.endOffset, resolve))',
       'return Promise.resolve(true)',
     ),
   ),

@@ -6,8 +6,8 @@ export const CLONES_BUGS: readonly Mutation[] = [
     'a storage node obeys the controller of a clone',
     'CLONE',
     'src/storage-node/node/metadata-senders.ts',
-    "if (verdict.kind === 'stranger' || verdict.kind === 'replaced')",
-    "if ((verdict.kind === 'stranger' || verdict.kind === 'replaced') && sender.id < 0)",
+    "if (verdict.kind === 'foreign' || verdict.kind === 'replaced')",
+    "if ((verdict.kind === 'foreign' || verdict.kind === 'replaced') && sender.id < 0)",
   ),
   mutation(
     'a storage node trusts any controller while its own voters are silent',

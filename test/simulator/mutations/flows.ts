@@ -93,9 +93,9 @@ export const FLOWS_BUGS: readonly Mutation[] = [
   mixed(
     mutation(
       'children get the spare rows anew in each write',
-      'jobs/leader/schedules.ts',
-      'capacity: () => this.#balanceOf(schedule)',
-      'capacity: () => this.capacityOf(schedule)',
+      'jobs/leader/queue-logs.ts',
+      'capacity: () => this.#balanceOf(queueLog)',
+      'capacity: () => this.capacityOf(queueLog)',
     ),
   ),
   foundByTest(

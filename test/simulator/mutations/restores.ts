@@ -10,10 +10,10 @@ export const RESTORE_BUGS: readonly Mutation[] = [
     'TIER',
     'src/storage-node/broker/tiers/tier-leader.ts',
     'this.#commit(row, { ...row, inherited: inheritedIn(row, formerIds) })',
-    `this.#commit(row, { ...row, inherited: inheritedIn(row, formerIds), ...(!agrees(this.#held, row) && {
-      end: Math.min(row.end, this.#held.localStart),
-      start: Math.min(row.start, this.#held.localStart),
-      lastEpoch: this.#held.epochAt(Math.min(row.end, this.#held.localStart) - 1) ?? -1,
+    `this.#commit(row, { ...row, inherited: inheritedIn(row, formerIds), ...(!agrees(this.#hosted, row) && {
+      end: Math.min(row.end, this.#hosted.localStart),
+      start: Math.min(row.start, this.#hosted.localStart),
+      lastEpoch: this.#hosted.epochAt(Math.min(row.end, this.#hosted.localStart) - 1) ?? -1,
     }) })`,
   ),
   mutation(

@@ -23,7 +23,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
     mutation(
       'a change is appended behind one that is not committed yet',
       'leader-log.ts',
-      'held.end !== offset',
+      'hosted.end !== offset',
       'false',
     ),
   ),

@@ -63,7 +63,7 @@ export const SHARES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a new leader of a schedule passes over tombstones',
-    'jobs/log/schedule-leader.ts',
+    'jobs/log/queue-log-leader.ts',
     'if (!record?.key) return',
     'if (!record?.key || !record.value) return',
   ),
@@ -76,12 +76,12 @@ export const SHARES_BUGS: readonly Mutation[] = [
   mutation(
     'the tombstone of a delivered record cancels its successor',
     'delayed-records/rounds.ts',
-    'job === undefined || !this.#schedule.isCurrent(job)) continue',
+    'job === undefined || !this.#queueLog.isCurrent(job)) continue',
     'job === undefined) continue',
   ),
   mutation(
     'a new leader of a schedule forgets the batches that were on their way',
-    'jobs/log/schedule-leader.ts',
+    'jobs/log/queue-log-leader.ts',
     'loadBatch(this.pending, offset, record)',
     'void offset',
   ),

@@ -17,7 +17,7 @@ export const SUBSCRIPTIONS_BUGS: readonly Mutation[] = [
     'the cursor stays where it is when its topic is cut',
     'topic-side.ts',
     "if (cutAt < readTo) return at('cut', cutAt)",
-    'if (held.end < offset) return UNKNOWN',
+    'if (hosted.end < offset) return UNKNOWN',
   ),
   mutation(
     'the events of a new topic get the run ids of the old one',

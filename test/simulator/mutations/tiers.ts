@@ -4,15 +4,15 @@ const FOLDER = 'src/storage-node/broker/tiers'
 const LEADER = `${FOLDER}/tier-leader.ts`
 const PARTITION = `${FOLDER}/tiered-partition.ts`
 const UNIT_TEST = 'test/unit/storage-node/tiers.test.ts'
-const PASSES_OVER = '!contradicts(held, found.footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch'
+const PASSES_OVER = '!contradicts(hosted, found.footer) || (hosted.lastEpoch ?? -1) <= segment.leaderEpoch'
 
 function uploadsUpTo(id: string, limit: string, end: string): Mutation {
   const edits = [
     { file: `${FOLDER}/log-upload.ts`, find: "upTo: 'lastStableOffset'", replace: `upTo: '${limit}'` },
-    { file: `${FOLDER}/log-upload.ts`, find: '() => held.lastStableOffset', replace: `() => ${end}` },
+    { file: `${FOLDER}/log-upload.ts`, find: '() => hosted.lastStableOffset', replace: `() => ${end}` },
     {
       file: PARTITION,
-      find: 'stableEnd: held.lastStableOffset,',
+      find: 'stableEnd: hosted.lastStableOffset,',
       replace: `stableEnd: ${end},`,
     },
   ]
@@ -28,20 +28,20 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'if (leader !== brokerId || leaderEpoch !== command.leaderEpoch)',
     'if (leaderEpoch < 0)',
   ),
-  uploadsUpTo('records above the high watermark are uploaded', 'logEnd', 'held.end'),
-  uploadsUpTo('records of open transactions are uploaded', 'highWatermark', 'held.highWatermark'),
+  uploadsUpTo('records above the high watermark are uploaded', 'logEnd', 'hosted.end'),
+  uploadsUpTo('records of open transactions are uploaded', 'highWatermark', 'hosted.highWatermark'),
   mutation(
     'files are evicted after the upload, before its commit',
     'TIER',
     LEADER,
     'await store.write(key, body)',
-    'await store.write(key, body)\nif (this.#isCurrent && this.#held.isLeader) await this.#held.evictBefore(upload.span.to)',
+    'await store.write(key, body)\nif (this.#isCurrent && this.#hosted.isLeader) await this.#hosted.evictBefore(upload.span.to)',
   ),
   mutation(
     'a new leader does not compare its log with the tier',
     'TIER',
     PARTITION,
-    '(this.remote.row !== null && agrees(this.held, row))',
+    '(this.remote.row !== null && agrees(this.hosted, row))',
     'this.remote.row !== null',
   ),
   mutation(
@@ -78,7 +78,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     LEADER,
     'await this.#commit(row, { ...row, start, ...totals })',
-    "for await (const { key } of (await import('./sweeps.ts')).expiredObjects(ownerOf(this.#held), { ...row, start }, { ...this.#parts, keepsNewer: false })) await this.#parts.store.remove(key)\nawait this.#commit(row, { ...row, start, ...totals })",
+    "for await (const { key } of (await import('./sweeps.ts')).expiredObjects(ownerOf(this.#hosted), { ...row, start }, { ...this.#parts, keepsNewer: false })) await this.#parts.store.remove(key)\nawait this.#commit(row, { ...row, start, ...totals })",
   ),
   mutation(
     'the last segment is deleted too',
@@ -115,8 +115,8 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'records are taken before the adoption',
     'TIER',
     PARTITION,
-    '(this.remote.row !== null && agrees(this.held, row))',
-    'this.remote.row === null || agrees(this.held, row)',
+    '(this.remote.row !== null && agrees(this.hosted, row))',
+    'this.remote.row === null || agrees(this.hosted, row)',
   ),
   foundByTest(
     UNIT_TEST,
@@ -135,7 +135,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
       'TIER',
       `${FOLDER}/adoption.ts`,
       PASSES_OVER,
-      '!contradicts(held, found.footer)',
+      '!contradicts(hosted, found.footer)',
     ),
   ),
   foundByTest(
@@ -144,8 +144,8 @@ export const TIERS_BUGS: readonly Mutation[] = [
       'the log start stays behind that of the tier',
       'TIER',
       PARTITION,
-      'if (from > this.held.start) void',
-      'if (from > this.held.start && isDropped) void',
+      'if (from > this.hosted.start) void',
+      'if (from > this.hosted.start && isDropped) void',
     ),
   ),
   mutation(
@@ -165,7 +165,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
   mutation(
     'an evicted record is out of range',
     'TIER',
-    'src/storage-node/broker/held-partition.ts',
+    'src/storage-node/broker/hosted-partition.ts',
     "found.kind === 'outOfRange' && request.offset < this.localStart",
     "found.kind === 'outOfRange' && request.offset < this.localStart - 1",
   ),

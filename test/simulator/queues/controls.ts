@@ -1,4 +1,5 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
+import { unwrap } from 'dmq-wire/base/result'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { idRuleOf } from 'dmq-wire/rest/id-rule'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
@@ -16,7 +17,7 @@ import { write } from './senders.ts'
 import { QueueSkew, skewMsOf, withSkew } from './skew.ts'
 
 const QUEUE = 'limited'
-const SCHEDULE = scheduleNameOf(QUEUE)
+const SCHEDULE = queueLogNameOf(QUEUE)
 const PLACE = { topic: QUEUE, partition: 0 }
 
 const RULES = { perSecond: 10, burst: 3, runningMax: 3, runningPerKey: 2, everyMs: 2_000, windowMs: 3_000 }
@@ -95,7 +96,7 @@ export class Controls extends QueueLayer {
   async #addUnique(client: Client): Promise<void> {
     const jobs = this.#drawUnique()
     const changes = jobs.map(({ unique, ...job }) => ({
-      add: { ...job, ...(idRuleOf({ id: job.id, unique }) as object) },
+      add: { ...job, ...unwrap(idRuleOf({ id: job.id, unique })) },
     }))
     for (const [i, { error, duplicateOf }] of (await this.calls.change(QUEUE, client, changes)).entries())
       if (error === undefined) this.#sent(jobs[i]!.value, duplicateOf !== undefined, true)

@@ -3,7 +3,7 @@ import type { BrokerRun } from '../brokers/run.ts'
 
 export type Config = Readonly<Record<string, string>>
 
-export const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 export function servesQueues({ operator: { image } }: BrokerRun): boolean {
   return image !== null && supports(image.cluster, QUEUES_SUBSCRIBE)
@@ -11,7 +11,7 @@ export function servesQueues({ operator: { image } }: BrokerRun): boolean {
 
 /** Waits for the level that queues need, and asks until the creation is confirmed. The queue has dead letters only if `own` says so. */
 export async function createQueue(run: BrokerRun, name: string, own: Config): Promise<void> {
-  const body = { name, config: { [LETTER_TOPIC]: '', ...own } }
+  const body = { name, config: { [DEAD_LETTER_TOPIC]: '', ...own } }
   for (; ; await run.sleep(200)) {
     if (!servesQueues(run)) continue
     const answer = await run.operator.ask('POST', '/queues', body)

@@ -4,7 +4,7 @@ import type { Chance } from '../../harness/chance.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
 import { DeliveryInvariants, lettersIn } from '../invariants/deliveries.ts'
 import { violated } from '../invariants/violation.ts'
-import { type Config, LETTER_TOPIC } from './create-queue.ts'
+import { type Config, DEAD_LETTER_TOPIC } from './create-queue.ts'
 import { type Missing, QueueLayer } from './queue-layer.ts'
 import { Senders } from './senders.ts'
 import { jumpClock, QueueSkew, withKnownSkew, withSkew } from './skew.ts'
@@ -65,7 +65,7 @@ export class EventJobs extends QueueLayer {
         'share.release.backoff.ms': `${plan.backoffMs}`,
         'dmq.share.order': plan.isOrdered ? 'key' : 'none',
         'dmq.share.dead.holds.key': 'false',
-        [LETTER_TOPIC]: LETTERS,
+        [DEAD_LETTER_TOPIC]: LETTERS,
       },
     }
   }

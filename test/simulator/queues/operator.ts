@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ChangedJob } from 'dmq-wire/rest/one-job-schemas'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import type { Chance } from '../../harness/chance.ts'
@@ -13,7 +13,7 @@ export const LETTERS = 'dlq.sent'
 /** The name and the value of a repeating job. */
 export const REPEAT = 'repeating'
 
-const REPEATS = `schedules/${scheduleNameOf(QUEUE)}/repeats`
+const REPEATS = `schedules/${queueLogNameOf(QUEUE)}/repeats`
 const PURGES = ['unfinished', 'scheduled', 'available', 'available', 'retrying', 'dead'] as const
 
 /** Gives the queue of sent jobs all commands of an operator, beside its senders and workers. */

@@ -1,6 +1,6 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
-import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import { BROKER_LIMITS } from '../../../src/storage-node/broker/limits.ts'
 import type { Chance } from '../../harness/chance.ts'
@@ -12,7 +12,7 @@ import { KafkaClient } from '../clients/kafka-client.ts'
 import { Truth } from '../copies/truth.ts'
 import { excused } from '../excuses.ts'
 import { violated } from '../invariants/violation.ts'
-import { type Config, createQueue, LETTER_TOPIC, servesQueues } from './create-queue.ts'
+import { type Config, createQueue, DEAD_LETTER_TOPIC, servesQueues } from './create-queue.ts'
 import { type Client, QueueCalls } from './queue-calls.ts'
 
 export const LOCK_MS = 2_000
@@ -87,14 +87,16 @@ export abstract class QueueLayer implements Layer {
   async prepare(): Promise<void> {
     const { run } = this
     const names = Object.keys(this.configs())
-    const letterTopics = new Set(Object.values(this.configs()).flatMap(config => config[LETTER_TOPIC] ?? []))
+    const letterTopics = new Set(
+      Object.values(this.configs()).flatMap(config => config[DEAD_LETTER_TOPIC] ?? []),
+    )
     await run.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
     for (const name of letterTopics) await run.createTopic(name, 1, { [TAKES_DEAD_LETTERS]: 'true' })
     for (const name of names) {
       await run.createTopic(name, this.topic.partitions, this.topic.cleanup)
-      await run.createTopic(scheduleNameOf(name), 1, { ...COMPACTED, ...scheduleTopicConfig(name) })
+      await run.createTopic(queueLogNameOf(name), 1, { ...COMPACTED, ...queueLogConfig(name) })
     }
-    const own = [GROUPS_TOPIC, ...letterTopics, ...names, ...names.map(scheduleNameOf)]
+    const own = [GROUPS_TOPIC, ...letterTopics, ...names, ...names.map(queueLogNameOf)]
     run.records.spared = new Set([...run.records.spared, ...own])
     this.#created = this.#guard(this.#createQueues())
     if (servesQueues(run)) await this.runToEnd(this.#created, `${names} are created`)

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { produce } from '../../../src/shared/protocol/kafka/apis/produce.ts'
 import { batchWith, type KeyAndValue } from '../../../src/shared/protocol/kafka/records.ts'
@@ -74,7 +74,7 @@ export class Senders {
   /** Delays a record with a new id, and replaces and cancels it, often just when it is due. */
   async delay(client: KafkaClient): Promise<void> {
     const [run, chance] = [this.#run, this.#chance]
-    const place = { topic: scheduleNameOf(this.#plan.topic), partition: 0 }
+    const place = { topic: queueLogNameOf(this.#plan.topic), partition: 0 }
     const [key, skewMs] = [Buffer.from(chance.uuid()), skewMsOf(run)]
     for (let last: Delayed | null = null; ;) {
       const delayMs = chance.pick([0, 50, 300, 2_000, 2_000 + skewMs])
@@ -138,7 +138,7 @@ export class Senders {
   /** Says what has still to reach the topic; null: nothing. */
   async missing(): Promise<string | null> {
     const run = this.#run
-    const path = `/api/v1/storage/schedules/${scheduleNameOf(this.#plan.topic)}`
+    const path = `/api/v1/storage/schedules/${queueLogNameOf(this.#plan.topic)}`
     const { id } = this.#chance.pick(run.world.machines)
     const answer = await run.records.ask(id, { method: 'GET', path }, TIMEOUT_MS)
     this.#look()

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { EventsAnswer, ReadAnswer } from 'dmq-wire/rest/job-read-schemas'
 import type { AcknowledgeAnswer, ReceivedJob } from 'dmq-wire/rest/job-schemas'
@@ -9,7 +9,7 @@ import type { KafkaClient } from '../clients/kafka-client.ts'
 import { JobLogInvariants } from '../invariants/job-log.ts'
 import { StatusInvariants } from '../invariants/statuses.ts'
 import { violated } from '../invariants/violation.ts'
-import { type Config, LETTER_TOPIC } from './create-queue.ts'
+import { type Config, DEAD_LETTER_TOPIC } from './create-queue.ts'
 import { LETTERS, QUEUE, QueueOperator, REPEAT } from './operator.ts'
 import { type Client, headerOf } from './queue-calls.ts'
 import { LOCK_MS, QueueLayer } from './queue-layer.ts'
@@ -41,7 +41,7 @@ export class SentJobs extends QueueLayer {
   }
 
   protected configs(): Record<string, Config> {
-    return { [QUEUE]: { 'share.delivery.count.limit': '1000', [LETTER_TOPIC]: LETTERS } }
+    return { [QUEUE]: { 'share.delivery.count.limit': '1000', [DEAD_LETTER_TOPIC]: LETTERS } }
   }
 
   protected begin(): void {
@@ -52,7 +52,7 @@ export class SentJobs extends QueueLayer {
     this.#log = new JobLogInvariants({
       now,
       lockMs: () => LOCK_MS - this.#skew.ms,
-      schedule: () => truth.committed({ topic: scheduleNameOf(QUEUE), partition: 0 }),
+      schedule: () => truth.committed({ topic: queueLogNameOf(QUEUE), partition: 0 }),
       letters: () => truth.committed({ topic: LETTERS, partition: 0 }),
     })
     this.#operator = new QueueOperator(run, chance.fork(), this.calls, this.#judge, this.#log)

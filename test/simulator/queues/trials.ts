@@ -1,8 +1,8 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { PREFER_PARTIAL } from 'dmq-wire/rest/job-limits'
 import type { AcknowledgeAnswer, ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
-import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import type { Layer } from '../brokers/layer.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { violated } from '../invariants/violation.ts'
@@ -11,7 +11,7 @@ import { skewMsOf } from './skew.ts'
 import { STEP_MS, TrialSite } from './trial-site.ts'
 
 const QUEUE = 'trial'
-const SCHEDULE = { topic: scheduleNameOf(QUEUE), partition: 0 }
+const SCHEDULE = { topic: queueLogNameOf(QUEUE), partition: 0 }
 const LOCK_MS = 1_000
 const TRIAL_MS = 600_000
 
@@ -125,7 +125,7 @@ export class QueueTrials implements Layer {
 
   async #create(config: Config, partitions: number, replicas: number): Promise<void> {
     await this.#site.createTopic(QUEUE, partitions, replicas)
-    await this.#site.createTopic(SCHEDULE.topic, 1, replicas, scheduleTopicConfig(QUEUE))
+    await this.#site.createTopic(SCHEDULE.topic, 1, replicas, queueLogConfig(QUEUE))
     await createQueue(this.#site.run, QUEUE, config)
   }
 

@@ -4,7 +4,7 @@ import { renameCluster } from '../../../src/server/offline/rename-cluster.ts'
 import { cloneIdFrom } from '../../../src/shared/base/clone-id.ts'
 import { Image } from '../../../src/shared/metadata/image.ts'
 import { readImage, renderImage } from '../../../src/shared/protocol/rest/metadata-json.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { type BrokerMachine, DATA_FOLDER } from '../brokers/broker-machine.ts'
 import type { BrokerRun } from '../brokers/run.ts'
@@ -37,7 +37,7 @@ export class RestoredCluster {
   readonly #steps = new Steps()
   readonly #operator = { nodeId: CLIENT, life: new ProcessLife() }
 
-  constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (held: HeldPartition) => void) {
+  constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (held: HostedPartition) => void) {
     this.#run = run
     this.#chance = chance
     this.timeline.now = startsAt

@@ -111,10 +111,10 @@ function checked(values: ReturnType<typeof parse>): Options {
   const standard = minutes > 0 ? Number.POSITIVE_INFINITY : seed === null ? 100 : 1
   const brokers = number('brokers', values.brokers, 2, 9)
   const forced = ALL_FEATURES.filter(name => values[name])
-  const hasRoom = (brokers ?? 0) >= 3
-  const allowed = values.draw === undefined ? ALL_FEATURES.filter(() => hasRoom) : featuresIn(values.draw)
+  const hasCapacity = (brokers ?? 0) >= 3
+  const allowed = values.draw === undefined ? ALL_FEATURES.filter(() => hasCapacity) : featuresIn(values.draw)
   const [needy] = [...forced, ...allowed]
-  if (needy !== undefined && !hasRoom) throw new Error(`--${needy} wants --brokers 3 or more`)
+  if (needy !== undefined && !hasCapacity) throw new Error(`--${needy} wants --brokers 3 or more`)
   if (values.joins && brokers !== null) throw new Error('--joins runs without --brokers')
 
   return {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { KeptShare } from '../../../src/storage-node/coordinators/groups/share/share-groups.ts'
+import type { LoadedShare } from '../../../src/storage-node/coordinators/groups/share/share-groups.ts'
 import { excused } from '../excuses.ts'
 import { lettersIn } from '../invariants/deliveries.ts'
 import { violated } from '../invariants/violation.ts'
@@ -32,7 +32,7 @@ export function storedOf(
   { world }: SharesRun,
   { name, topicId }: Group,
   partition: number,
-): KeptShare | undefined {
+): LoadedShare | undefined {
   const shards = world.machines.flatMap(({ process }) => process?.assembled?.coordinators.groups.loaded ?? [])
   return shards
     .map(({ shares }) => shares.share({ group: name, topicId, partition }))

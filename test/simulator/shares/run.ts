@@ -1,6 +1,6 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { countHosts } from '../../../src/shared/base/hosts.ts'
-import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import type { Chance } from '../../harness/chance.ts'
 import { COMPACTED } from '../brokers/operator.ts'
@@ -86,7 +86,7 @@ export class SharesRun extends ClientsRun {
     this.trace.note(0, 'plan', () => JSON.stringify(plan))
     // Retention waits only for a group that exists, so nothing is written before there is one.
     await this.createTopic(SHARED, plan.partitions, plan.cleanup)
-    await this.createTopic(scheduleNameOf(SHARED), 1, { ...COMPACTED, ...scheduleTopicConfig(SHARED) })
+    await this.createTopic(queueLogNameOf(SHARED), 1, { ...COMPACTED, ...queueLogConfig(SHARED) })
     await this.createTopic(THROTTLED, 1)
     const configs = {
       [SHARED]: groupConfigOf(plan.rules),

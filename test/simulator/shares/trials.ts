@@ -1,7 +1,7 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { SCHEDULE_VERSION } from 'dmq-wire/rest/client/move-job'
-import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../../src/shared/metadata/topic-config.ts'
 import { ACQUIRE_MODES } from '../../../src/shared/protocol/kafka/apis/share-groups.ts'
 import type { Chance } from '../../harness/chance.ts'
@@ -92,9 +92,9 @@ export class ShareTrials {
   /** The move of a delayed record is repeated and followed by another. Then its original arrives. */
   async #lateOriginal(): Promise<void> {
     const site = this.#site
-    const schedule = scheduleNameOf('moved')
+    const schedule = queueLogNameOf('moved')
     await site.createTopic('moved', 1, 3)
-    await site.createTopic(schedule, 1, 3, scheduleTopicConfig('moved'))
+    await site.createTopic(schedule, 1, 3, queueLogConfig('moved'))
     await site.send({ topic: schedule, partition: 0 }, ['later'], 'id', [
       { name: SCHEDULE_HEADERS.delay, value: Buffer.from(`${DAY_MS}`) },
     ])

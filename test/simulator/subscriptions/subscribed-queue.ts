@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
 import type { QueueView } from 'dmq-wire/rest/queue-view-schemas'
@@ -81,7 +81,7 @@ export class SubscribedQueue extends QueueLayer {
     const { leader = null, replicas = [] } = partition() ?? {}
     if (leader === null) return
     const followers = replicas.filter(id => id !== leader)
-    const row = operator.image!.topic(scheduleNameOf(QUEUE))!.rows[0]!
+    const row = operator.image!.topic(queueLogNameOf(QUEUE))!.rows[0]!
     // With fewer than two of its replicas the queue could store no job.
     if (operator.image!.partition(row).replicas.filter(id => followers.includes(id)).length > 1) return
     end(followers)

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import type { EventsAnswer, ReadAnswer } from 'dmq-wire/rest/job-read-schemas'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../../src/shared/metadata/internal-topics.ts'
-import { scheduleTopicConfig } from '../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../src/shared/metadata/schedule-topic.ts'
 import { BrokerRun } from '../brokers/run.ts'
 import { KafkaClient } from '../clients/kafka-client.ts'
 import { Truth } from '../copies/truth.ts'
@@ -18,7 +18,7 @@ import { resultOf } from '../run.ts'
 
 const QUEUE = 'jobs'
 const TOPIC = { topic: QUEUE, partition: 0 }
-const SCHEDULE = { topic: scheduleNameOf(QUEUE), partition: 0 }
+const SCHEDULE = { topic: queueLogNameOf(QUEUE), partition: 0 }
 /** Ample for a request to reach a node, and too short for a failover. */
 const ARRIVAL_MS = 100
 
@@ -40,7 +40,7 @@ class DeposedRun extends BrokerRun {
     await this.boot()
     await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
     await this.createTopic(QUEUE, 1)
-    await this.createTopic(SCHEDULE.topic, 1, scheduleTopicConfig(QUEUE))
+    await this.createTopic(SCHEDULE.topic, 1, queueLogConfig(QUEUE))
     await this.#moveScheduleOffTopicLeader()
     await this.runToEnd(this.#play(), 120_000, 'the script has ended')
   }

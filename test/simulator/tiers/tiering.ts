@@ -3,7 +3,7 @@ import type { Command } from '../../../src/shared/metadata/command.ts'
 import type { Image } from '../../../src/shared/metadata/image.ts'
 import { ownsBucket } from '../../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../../src/shared/metadata/tier-config.ts'
-import type { HeldPartition } from '../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../src/storage-node/broker/hosted-partition.ts'
 import { agrees } from '../../../src/storage-node/broker/tiers/adoption.ts'
 import type { ControllerRequests } from '../../../src/storage-node/node/controller-requests.ts'
 import { UnreadableRecords } from '../../../src/storage-node/records/unreadable-records.ts'
@@ -49,7 +49,7 @@ export class Tiering implements Layer {
   #recoveries: Recoveries | null = null
   #restores: Restores | null = null
   #isCalm = false
-  readonly #givingUp = new Set<HeldPartition>()
+  readonly #givingUp = new Set<HostedPartition>()
   /** `dmq recover` runs while the controller is stopped, so no switch is checked before a recovery and decided after it. */
   #switchesUnderWay = 0
 
@@ -205,7 +205,7 @@ export class Tiering implements Layer {
    * not tell where the bucket ended. The object is given up if the row names it and the log has, or had, all its records. That must
    * lose nothing. Otherwise it is put back.
    */
-  #answerWait(held: HeldPartition): void {
+  #answerWait(held: HostedPartition): void {
     const { operator, coverage, trace, witness } = this.#run
     const reason = held.tier!.whyNotLeading
     if (!reason?.startsWith('it waits for its last object') || this.#givingUp.has(held)) return
@@ -232,7 +232,7 @@ export class Tiering implements Layer {
       .finally(() => this.#givingUp.delete(held))
   }
 
-  #replicas(): HeldPartition[] {
+  #replicas(): HostedPartition[] {
     return this.#run.world.machines.flatMap(({ process }) =>
       (process?.replicas ?? []).filter(({ tier }) => tier !== null),
     )

@@ -233,14 +233,14 @@ test('an adoption passes over a segment only if the log contradicts it, and has 
     { epoch: 5, start: 2 },
   ])
   const adoptedBy = async (...epochs: number[]) => {
-    const held = {
+    const hosted = {
       topicId: 't',
       id: 0,
       end: epochs.length,
       lastEpoch: epochs.at(-1) ?? null,
       epochAt: (at: number) => epochs[at] ?? null,
     }
-    return (await newestSegment(held as never, NO_TIER, 'c/t/0', tier.newStore()))!.ref.number
+    return (await newestSegment(hosted as never, NO_TIER, 'c/t/0', tier.newStore()))!.ref.number
   }
   assert.deepEqual(
     [

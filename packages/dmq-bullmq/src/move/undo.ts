@@ -1,7 +1,7 @@
 // Takes the copies of a failed move out of the target. If they ran there, the next move could not tell, and would copy them again.
 // It reads nothing in Redis, which may be what has failed.
 
-import { deduplicationIdIn, successorNoteName } from 'dmq-wire/rest/bullmq-deduplication'
+import { parseDeduplicationId, successorNoteName } from 'dmq-wire/rest/bullmq-deduplication'
 import { schedulerNoteName } from 'dmq-wire/rest/bullmq-schedulers'
 import { NEXT_RUN, STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import type { JobStatus } from 'dmq-wire/rest/status-schemas'
@@ -39,7 +39,7 @@ async function removeCopiesIn(link: Link, progress: Progress, state: JobStatus['
 async function remove(link: Link, progress: Progress, jobs: readonly JobStatus[]): Promise<void> {
   const notes = (await Promise.all(jobs.map(job => noteHeldBy(link, job)))).filter(note => note !== null)
   const names = notes.map(({ name }) => name)
-  const successors = names.flatMap(name => deduplicationIdIn(name) ?? []).map(successorNoteName)
+  const successors = names.flatMap(name => parseDeduplicationId(name) ?? []).map(successorNoteName)
   await progress.write({ ifNotes: notes, ifJobs: jobs.map(({ id, state }) => ({ id, state })) }, [
     ...jobs.map(({ id }) => ({ remove: { id, isSilent: true } })),
     ...[...names, ...successors].map(name => ({ note: { name, value: null } })),

@@ -1,6 +1,6 @@
 // The options of `dmqBackend`, from environment variables.
 
-import { addressesIn, clusterIn, type Environment, loginIn } from 'dmq-wire/base/client-variables'
+import { clusterIn, type Environment, loginIn, parseAddresses } from 'dmq-wire/base/client-variables'
 import { nodeUrl, servedUrl } from 'dmq-wire/base/node-address'
 import { clientTlsOf } from 'dmq-wire/io/tls/client-tls'
 import { checked, invalid, shown, textOf } from '../../../dmq-queue/src/internal.ts'
@@ -38,7 +38,7 @@ function urlsIn(env: Environment): string[] {
     )
   const name = env.DMQ_URL ? 'DMQ_URL' : 'DMQ_BOOTSTRAP'
   if (list.includes('@')) throw invalid(`${name} has a login in it; give that as DMQ_USER and DMQ_PASSWORD`)
-  return addressesIn(list).map(text => {
+  return parseAddresses(list).map(text => {
     const url = nodeUrl(text)
     if (url !== null) return url
     throw invalid(

@@ -158,7 +158,7 @@ export class OwnChildren {
     const cause = new QueueError(result.error.code, result.error.message)
     if (cause.code === 'NO_ROOM_FOR_CHILDREN') throw new Reject(cause.message, { cause })
     const delayMs = backoffMs(FULL_MS, result.count ?? 0)
-    // The job is not at fault, and must free its slot for those whose ends make room.
+    // The job is not at fault, and must free its slot for those whose ends make space.
     const isFull = cause.code === 'KAFKA_STORAGE_ERROR' || cause.code === 'SCHEDULE_FULL'
     throw isFull ? new Retry(cause.message, { delayMs, counts: false, cause }) : cause
   }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { commandLine } from 'dmq-wire/base/command-line'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { awaitFlow } from 'dmq-wire/rest/client/await-flow'
 import { ChangeWriter } from 'dmq-wire/rest/client/change-writer'
 import type { ChildrenBody, ChildrenPage } from 'dmq-wire/rest/flow-schemas'
@@ -32,7 +32,7 @@ export class JobCalls {
   constructor(nodes: Nodes, queue: string) {
     this.#nodes = nodes
     this.#params = { groupId: queue }
-    this.sender = new Sender(nodes, scheduleNameOf(queue), noQueueText(queue), new ChangeWriter(queue))
+    this.sender = new Sender(nodes, queueLogNameOf(queue), noQueueText(queue), new ChangeWriter(queue))
   }
 
   /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */
@@ -44,7 +44,7 @@ export class JobCalls {
   ): Promise<ChangeResult> {
     let heard: ChangeResult | undefined
     // A patient change is one of a job that runs. Those that a handler may make without end replace each other, or yield.
-    if (patience === undefined) this.sender.requireRoom()
+    if (patience === undefined) this.sender.requireCapacity()
     const result = await this.sender.send(
       changeLine(change),
       signal,
@@ -62,7 +62,7 @@ export class JobCalls {
 
   /**
    * Resolves when a change has reached all queues of its flow. A call of a handler outlasts any outage, and does not wait for a queue
-   * that is full: the slot of its job may be needed to make room there.
+   * that is full: the slot of its job may be needed to make space there.
    */
   async applied(
     { pending, runId }: { readonly pending?: Pending | undefined; readonly runId?: string },

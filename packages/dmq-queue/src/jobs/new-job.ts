@@ -1,4 +1,5 @@
 import { NEW_QUEUE } from 'dmq-wire/base/queue-ranges'
+import { unwrap } from 'dmq-wire/base/result'
 import { idRuleOf } from 'dmq-wire/rest/id-rule'
 import type { ChangeOf } from 'dmq-wire/rest/job-change-schemas'
 import { invalid } from '../errors.ts'
@@ -15,8 +16,7 @@ export function rulesOf(options: SendOptions): JobRules {
   const maxMs = backoffMaxMs ?? Math.max(BACKOFF.maxMs, firstMs)
   if (maxMs < firstMs)
     throw invalid(`backoffMs is ${firstMs}; expected no more than backoffMaxMs, which is ${maxMs}`)
-  const rule = idRuleOf(options)
-  if (typeof rule === 'string') throw invalid(rule)
+  const rule = unwrap(idRuleOf(options), invalid)
   const hasBackoff = (backoff ?? backoffMs ?? backoffMaxMs) !== undefined
   return {
     name,

@@ -24,6 +24,6 @@ export function loginIn({ DMQ_TOKEN, DMQ_USER, DMQ_PASSWORD }: Environment): Env
 }
 
 /** Splits a list of addresses at commas and blanks. */
-export function addressesIn(list: string): string[] {
+export function parseAddresses(list: string): string[] {
   return list.replace(/^[\s,]+|[\s,]+$/g, '').split(/[\s,]+/)
 }

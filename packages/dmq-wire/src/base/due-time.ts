@@ -1,5 +1,6 @@
-import { timeIn } from './time-text.ts'
-import { amountIn, unitsText } from './units.ts'
+import { failure, ok, type Result } from './result.ts'
+import { parseTime } from './time-text.ts'
+import { parseAmount, unitsText } from './units.ts'
 
 /** A year, a leap year too. */
 export const DELAY_MS_MAX = 366 * 86_400_000
@@ -11,24 +12,25 @@ function shown(given: unknown): string {
   return typeof given === 'string' ? JSON.stringify(given.slice(0, 100)) : String(given)
 }
 
-/** Reads a delay: milliseconds, or a text such as `90s`, `3d` or `1h30m`. Returns milliseconds, or a text that says what is wrong. */
-export function delayIn(given: number | string): number | string {
-  const amount = typeof given === 'string' ? amountIn(given, 'ms') : given
+/** Reads a delay: milliseconds, or a text such as `90s`, `3d` or `1h30m`. Returns milliseconds. */
+export function parseDelay(given: number | string): Result<number> {
+  const amount = typeof given === 'string' ? parseAmount(given, 'ms') : given
   const ms = typeof amount === 'number' || typeof amount === 'bigint' ? Math.ceil(Number(amount)) : Number.NaN
-  if (Number.isNaN(ms)) return `the delay ${shown(given)} is not understood; expected ${unitsText('ms')}`
-  if (ms <= DELAY_MS_MAX) return Math.max(0, ms)
+  if (Number.isNaN(ms))
+    return failure(`the delay ${shown(given)} is not understood; expected ${unitsText('ms')}`)
+  if (ms <= DELAY_MS_MAX) return ok(Math.max(0, ms))
   const hint = ms >= TIME_MS_MIN ? '. It looks like a time, and a delay counts from now' : ''
-  return `the delay ${shown(given)} is longer than a year, which is the limit${hint}`
+  return failure(`the delay ${shown(given)} is longer than a year, which is the limit${hint}`)
 }
 
 /**
- * Reads a time: a `Date`, epoch milliseconds, or ISO 8601 with a zone. Returns epoch milliseconds, or a text that says what is
- * wrong. With `now`, a time that is more than a year ahead is wrong too.
+ * Reads a time: a `Date`, epoch milliseconds, or ISO 8601 with a zone. Returns epoch milliseconds.
+ * With `now`, a time that is more than a year ahead is wrong too.
  */
-export function dueTimeIn(given: Date | number | string, now?: number): number | string {
+export function parseDueTime(given: Date | number | string, now?: number): Result<number> {
   const time = given instanceof Date ? timeOfDate(given) : timeOfText(given)
-  if (typeof time === 'string' || now === undefined || time <= now + DELAY_MS_MAX) return time
-  return tooFarAhead(time, given instanceof Date ? given.toISOString() : given)
+  if (!time.ok || now === undefined || time.value <= now + DELAY_MS_MAX) return time
+  return failure(tooFarAhead(time.value, given instanceof Date ? given.toISOString() : given))
 }
 
 export function tooFarAhead(time: number, given: number | string = `${time}`): string {
@@ -37,28 +39,35 @@ export function tooFarAhead(time: number, given: number | string = `${time}`): s
   return `the time ${shown(given)} is more than a year ahead, which is the limit${hint}`
 }
 
-function timeOfDate(date: Date): number | string {
+function timeOfDate(date: Date): Result<number> {
   const time = date.getTime()
-  if (Number.isNaN(time)) return 'the time is an Invalid Date'
-  return time > 0 && time < TIME_MS_MIN
-    ? `the time ${date.toISOString()} looks like a Date that was made from seconds; new Date() takes milliseconds`
-    : Math.max(0, time)
+  if (Number.isNaN(time)) return failure('the time is an Invalid Date')
+  if (time <= 0 || time >= TIME_MS_MIN) return ok(Math.max(0, time))
+  return failure(
+    `the time ${date.toISOString()} looks like a Date that was made from seconds; new Date() takes milliseconds`,
+  )
 }
 
-function timeOfText(given: number | string): number | string {
+function timeOfText(given: number | string): Result<number> {
   const text = String(given).trim()
   if (/^\d{1,20}(\.\d+)?$/.test(text)) {
     const time = Math.ceil(Number(text))
-    if (time === 0 || time >= TIME_MS_MIN) return time
-    return time >= TIME_MS_MIN / 1_000
-      ? `the time ${text} looks like seconds since 1970; expected milliseconds, such as ${time}000`
-      : `the time ${text} lies in 1970; expected milliseconds since then. To wait for so long, give it as a delay`
+    if (time === 0 || time >= TIME_MS_MIN) return ok(time)
+    return failure(
+      time >= TIME_MS_MIN / 1_000
+        ? `the time ${text} looks like seconds since 1970; expected milliseconds, such as ${time}000`
+        : `the time ${text} lies in 1970; expected milliseconds since then. To wait for so long, give it as a delay`,
+    )
   }
   if (WITHOUT_ZONE.test(text))
-    return `the time ${shown(text)} has no zone; write it as 2026-12-24T18:00:00Z for UTC, or with an offset such as +01:00`
+    return failure(
+      `the time ${shown(text)} has no zone; write it as 2026-12-24T18:00:00Z for UTC, or with an offset such as +01:00`,
+    )
   // `date +%z` and Python's `%z` leave the colon out.
-  const time = timeIn(text.toUpperCase().replace(/(:\d\d(?:\.\d+)?[+-]\d\d)(\d\d)$/, '$1:$2'))
-  if (time !== null) return Math.max(0, time)
-  const hint = amountIn(text, 'ms') === null ? '' : '. It looks like a delay'
-  return `the time ${shown(text)} is not understood; expected ISO 8601 with a zone, such as 2026-12-24T18:00:00Z, or milliseconds since 1970${hint}`
+  const time = parseTime(text.toUpperCase().replace(/(:\d\d(?:\.\d+)?[+-]\d\d)(\d\d)$/, '$1:$2'))
+  if (time !== null) return ok(Math.max(0, time))
+  const hint = parseAmount(text, 'ms') === null ? '' : '. It looks like a delay'
+  return failure(
+    `the time ${shown(text)} is not understood; expected ISO 8601 with a zone, such as 2026-12-24T18:00:00Z, or milliseconds since 1970${hint}`,
+  )
 }

@@ -6,7 +6,7 @@ const FORM = /^(\d{4}-\d\d-\d\d)([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d
  * Reads a time such as `2026-12-24T18:00:00Z`, or a day such as `2026-12-24`, which begins at midnight UTC. Returns epoch
  * milliseconds; null: it is neither. `Date.parse` alone accepts too much: it reads `now-1` as a day in 2001.
  */
-export function timeIn(text: string): number | null {
+export function parseTime(text: string): number | null {
   const day = FORM.exec(text)?.[1]
   const midnight = day === undefined ? Number.NaN : Date.parse(day)
   // A 31 February would become a day in March.
@@ -26,7 +26,7 @@ export type TimeReading = { readonly time: number; readonly isCertain: boolean }
 export function timeLike(number: number): TimeReading | null {
   const [, year, month, day, hour = '00', minute = '00', second = '00'] =
     /^(20\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?$/.exec(`${number}`) ?? []
-  const byDigits = timeIn(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
+  const byDigits = parseTime(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
   const isIn = ({ from, to }: typeof TIMES, ms: number): boolean => ms >= from && ms < to
   // People write nines for "the end".
   if (/^9+$/.test(`${number}`)) return null

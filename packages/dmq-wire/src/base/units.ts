@@ -38,7 +38,7 @@ export function measureOf(name: string): Measure | null {
  * Reads a whole number as people type it: `5000`, `5_000`, and with a measure also `7d`, `1h30m`, `1.5 GiB` or
  * `50MB/s`. Null: it is none of these, or it does not come to a whole number.
  */
-export function amountIn(given: string, measure: Measure | null): bigint | null {
+export function parseAmount(given: string, measure: Measure | null): bigint | null {
   const text = given.trim().replace(/(?<=\d)_(?=\d{3})/g, '')
   if (/^[+-]?\d{1,20}$/.test(text)) return BigInt(text)
   if (measure === null) return null

@@ -6,7 +6,7 @@ export function deduplicationNoteName(deduplicationId: string): string {
   return `${KEY}${deduplicationId}`
 }
 
-export function deduplicationIdIn(noteName: string): string | null {
+export function parseDeduplicationId(noteName: string): string | null {
   return noteName.startsWith(KEY) ? noteName.slice(KEY.length) : null
 }
 

@@ -54,7 +54,7 @@ export function schedulerNoteName(id: string): string {
   return `${NOTE}${id}`
 }
 
-export function schedulerIdIn(noteName: string): string {
+export function parseSchedulerId(noteName: string): string {
   return noteName.slice(NOTE.length)
 }
 

@@ -1,6 +1,6 @@
 // Whose business a change of jobs is. That follows from what it does: its fields may make an `add` a removal.
 
-import { deduplicationIdIn } from './bullmq-deduplication.ts'
+import { parseDeduplicationId } from './bullmq-deduplication.ts'
 
 export type Kind = 'send' | 'work' | 'operate' | 'tellOfPause' | 'manage'
 /** Nothing has passed a schema yet. So a value of an unexpected type never counts as a harmless one. */
@@ -57,7 +57,7 @@ function onlySends({ id = '', replaces = [], unless, past, fields, adopts }: Giv
     Array.isArray(replaces) &&
     replaces.every(state => REPLACED_BY_SENDERS.includes(state)) &&
     // `unless` returns the text of its note, or sets it. Other notes hold job schedulers, rate limits and the data of jobs.
-    (unless === undefined || (typeof note === 'string' && deduplicationIdIn(note) !== null)) &&
+    (unless === undefined || (typeof note === 'string' && parseDeduplicationId(note) !== null)) &&
     !(typeof id === 'object' || ID_OF_SCHEDULER.test(`${id}`)) &&
     !FIELDS_OF_SCHEDULER.some(name => Object.hasOwn(fieldsOf(fields), name))
   )

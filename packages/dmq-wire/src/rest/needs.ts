@@ -1,4 +1,4 @@
-import type { Need, Operation, ResourceType } from '../security/acl.ts'
+import type { Operation, Permission, ResourceType } from '../security/acl.ts'
 import { onCluster, onGroup, onTopic, onTransaction } from '../security/acl.ts'
 import { type Caller, isAnonymous, type NodeKind, userNameOf } from '../security/caller.ts'
 import { nameIn } from './named-path.ts'
@@ -6,9 +6,9 @@ import { nameIn } from './named-path.ts'
 /** What a route may ask the authorizer to find out which permissions a request needs. */
 export type Grants = {
   readonly caller: Caller
-  isGranted(need: Need): boolean
-  sees(need: Need): boolean
-  needsOnAll(operation: Operation, resourceType: ResourceType): Need[]
+  isGranted(need: Permission): boolean
+  sees(need: Permission): boolean
+  permissionsOnAll(operation: Operation, resourceType: ResourceType): Permission[]
   topicOfQueue(queue: string): string
 }
 
@@ -17,7 +17,7 @@ export type Unchecked = Readonly<Record<'params' | 'query' | 'body', Readonly<Re
 
 type Restriction = (
   | { readonly nodes: readonly NodeKind[] }
-  | { readonly rights: (request: Unchecked, access: Grants) => readonly Need[] }
+  | { readonly rights: (request: Unchecked, access: Grants) => readonly Permission[] }
 ) & { readonly holdsIfOpen?: true }
 
 /**
@@ -40,7 +40,7 @@ export function evenIfOpen(needs: Restriction): Restriction {
   return { ...needs, holdsIfOpen: true }
 }
 
-export function rights(of: (request: Unchecked, access: Grants) => readonly Need[]): Restriction {
+export function rights(of: (request: Unchecked, access: Grants) => readonly Permission[]): Restriction {
   return { rights: of }
 }
 
@@ -49,24 +49,24 @@ export function textIn(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-export function clusterRight(operation: Need['operation']): Restriction {
+export function clusterPermission(operation: Permission['operation']): Restriction {
   return rights(() => [onCluster(operation)])
 }
 
 /** Returns the rights to see every topic and every config. */
-export function wholeMetadataNeeds(access: Grants): Need[] {
+export function wholeMetadataPermissions(access: Grants): Permission[] {
   return [
     onCluster('DESCRIBE'),
     onCluster('DESCRIBE_CONFIGS'),
-    ...access.needsOnAll('DESCRIBE', 'TOPIC'),
-    ...access.needsOnAll('DESCRIBE_CONFIGS', 'TOPIC'),
-    ...access.needsOnAll('DESCRIBE_CONFIGS', 'GROUP'),
+    ...access.permissionsOnAll('DESCRIBE', 'TOPIC'),
+    ...access.permissionsOnAll('DESCRIBE_CONFIGS', 'TOPIC'),
+    ...access.permissionsOnAll('DESCRIBE_CONFIGS', 'GROUP'),
   ]
 }
 
 /** For images and commands of the metadata. They cannot be filtered: their reader replays them, and compares the state hash. */
 export const WHOLE_METADATA: Restriction = rights((_, access) =>
-  access.caller.mechanism === 'node' ? [onCluster('DESCRIBE')] : wholeMetadataNeeds(access),
+  access.caller.mechanism === 'node' ? [onCluster('DESCRIBE')] : wholeMetadataPermissions(access),
 )
 
 function topicOf({ params }: Unchecked): string {
@@ -74,12 +74,12 @@ function topicOf({ params }: Unchecked): string {
 }
 
 /** For the topic in the path. */
-export function topicRight(operation: Operation): Restriction {
+export function topicPermission(operation: Operation): Restriction {
   return rights(request => [onTopic(operation, topicOf(request))])
 }
 
 /** The right on the cluster will do as well, as in Kafka. */
-export function topicOrClusterRight(operation: Operation): Restriction {
+export function topicOrClusterPermission(operation: Operation): Restriction {
   return rights((request, access) =>
     access.isGranted(onCluster(operation)) ? [] : [onTopic(operation, topicOf(request))],
   )
@@ -90,11 +90,11 @@ export function nameOf(segment: unknown, { name }: Unchecked['query']): string {
   return nameIn(textIn(segment), name === undefined ? {} : { name: textIn(name) })
 }
 
-export function groupRight(operation: Operation): Restriction {
+export function groupPermission(operation: Operation): Restriction {
   return rights(({ params, query }) => [onGroup(operation, nameOf(params.groupId, query))])
 }
 
-export function transactionRight(operation: Operation): Restriction {
+export function transactionPermission(operation: Operation): Restriction {
   return rights(({ params, query }) => [onTransaction(operation, nameOf(params.transactionalId, query))])
 }
 

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { HAS_ZERO_BYTES, withoutBom } from '../base/decode-text.ts'
+import { failure, ok, type Result } from '../base/result.ts'
 import type { Content, NewRecordLine } from './record-schemas.ts'
 
 const EXAMPLE = '{"key":"o-1","value":"text","headers":[{"name":"n","value":"text"}]}'
@@ -38,19 +39,24 @@ export function bytesOf(content: Content): Buffer | null {
   return typeof content === 'string' ? Buffer.from(content) : Buffer.from(content.base64, 'base64')
 }
 
-/** Reads one line of JSON. Returns its record, null if it is blank, or a text that says what is wrong and in which field. */
-export function parseRecordLine(bytes: Buffer): NewRecordLine | null | string {
-  if (bytes.includes(0)) return HAS_ZERO_BYTES
+/** Reads one line of JSON. A blank line gives null. An error names the field that is wrong. */
+export function parseRecordLine(bytes: Buffer): Result<NewRecordLine | null> {
+  if (bytes.includes(0)) return failure(HAS_ZERO_BYTES)
   if (!isUtf8(bytes))
-    return 'it has bytes that are not UTF-8; save the text as UTF-8, or give bytes as {"base64":"..."}'
+    return failure(
+      'it has bytes that are not UTF-8; save the text as UTF-8, or give bytes as {"base64":"..."}',
+    )
 
   // Files that were joined have a byte order mark each.
   const text = withoutBom(bytes).toString()
-  if (text.trim() === '') return null
+  if (text.trim() === '') return ok(null)
   const record = parsed(text)
   if (!isObject(record))
-    return `it is ${record === undefined ? 'no JSON' : kindOf(record)}; a record is expected in each line, as ${EXAMPLE}`
-  return recordFault(record) ?? (record as NewRecordLine)
+    return failure(
+      `it is ${record === undefined ? 'no JSON' : kindOf(record)}; a record is expected in each line, as ${EXAMPLE}`,
+    )
+  const fault = recordFault(record)
+  return fault === null ? ok(record as NewRecordLine) : failure(fault)
 }
 
 function parsed(text: string): unknown {

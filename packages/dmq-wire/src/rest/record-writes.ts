@@ -9,7 +9,7 @@ export const WRITE_BYTES_MAX = 8 * 1024 * 1024
 /** Header of an answer, with the ticket for the next request. */
 export const NEXT_TICKET = 'x-next-ticket'
 
-export function ticketIn({ headers }: RestAnswer): string | null {
+export function parseIdempotencyToken({ headers }: RestAnswer): string | null {
   const ticket = headers[NEXT_TICKET]
   return typeof ticket === 'string' ? ticket : null
 }

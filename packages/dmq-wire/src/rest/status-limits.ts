@@ -30,7 +30,7 @@ export const STATUS_LIMITS = {
   attempts: 1_000_000,
   /** The most that `jobBytesMax` of a queue may be. */
   jobBytes: QUEUE_SETTINGS.jobBytesMax.range[1],
-  /** No queue takes a longer one. That leaves room for its JSON in a request. */
+  /** No queue takes a longer one. That leaves space for its JSON in a request. */
   resultLength: 9 * 1024 * 1024,
   /** Below `metadata.version` 20 a result lies in its status, and in its event too. */
   inlineResultLength: 128 * 1024,
@@ -77,7 +77,7 @@ export function resultFault(queue: string, result: string, bytesMax: number | un
 /** In a run header: the attempts that the job had made with its earlier records. */
 export const ATTEMPTS_MARK = ' attempts='
 
-export function earlierAttemptsIn(runHeader: string): number {
+export function parseEarlierAttempts(runHeader: string): number {
   return Number.parseInt(runHeader.split(ATTEMPTS_MARK)[1] ?? '', 10) || 0
 }
 

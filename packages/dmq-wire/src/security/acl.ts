@@ -52,7 +52,7 @@ export type Acl = {
  * A right that a request needs. `ADMINISTER` is for changes of users, ACLs and the mode. A rule for `ALTER` on the cluster gives it, as in
  * Kafka. The role `operator` does not.
  */
-export type Need = {
+export type Permission = {
   readonly operation: Operation | 'ADMINISTER'
   readonly resourceType: ResourceType
   readonly resourceName: string
@@ -63,19 +63,19 @@ export type AclFilter = Partial<Omit<Acl, 'patternType'>> & {
   readonly patternType?: Acl['patternType'] | 'MATCH'
 }
 
-export function onCluster(operation: Need['operation']): Need {
+export function onCluster(operation: Permission['operation']): Permission {
   return { operation, resourceType: 'CLUSTER', resourceName: CLUSTER_NAME }
 }
 
-export function onTopic(operation: Operation, resourceName: string): Need {
+export function onTopic(operation: Operation, resourceName: string): Permission {
   return { operation, resourceType: 'TOPIC', resourceName }
 }
 
-export function onGroup(operation: Operation, resourceName: string): Need {
+export function onGroup(operation: Operation, resourceName: string): Permission {
   return { operation, resourceType: 'GROUP', resourceName }
 }
 
-export function onTransaction(operation: Operation, resourceName: string): Need {
+export function onTransaction(operation: Operation, resourceName: string): Permission {
   return { operation, resourceType: 'TRANSACTIONAL_ID', resourceName }
 }
 
@@ -130,7 +130,7 @@ export function matchesFilter(acl: Acl, filter: AclFilter): boolean {
 }
 
 /** Returns a text such as `READ on topic orders`. */
-export function needText({ operation, resourceType, resourceName }: Need): string {
+export function permissionText({ operation, resourceType, resourceName }: Permission): string {
   const what =
     resourceType === 'CLUSTER' ? 'the cluster' : `${typeText(resourceType)} ${resourceName.slice(0, 300)}`
   return `${operation === 'ADMINISTER' ? 'ALTER' : operation} on ${what}`
@@ -144,5 +144,5 @@ export function typeText(type: ResourceType): string {
 export function aclText(acl: Acl): string {
   const resourceName = `${acl.resourceName}${acl.patternType === 'PREFIXED' ? EVERY : ''}`
   const from = acl.host === EVERY ? '' : ` from ${acl.host}`
-  return `${acl.principal} is ${acl.permission === 'ALLOW' ? 'allowed' : 'denied'} ${needText({ ...acl, resourceName })}${from}`
+  return `${acl.principal} is ${acl.permission === 'ALLOW' ? 'allowed' : 'denied'} ${permissionText({ ...acl, resourceName })}${from}`
 }

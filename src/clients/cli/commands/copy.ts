@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { timeIn as dayIn } from 'dmq-wire/base/time-text'
+import { parseTime as dayIn } from 'dmq-wire/base/time-text'
 import { amount, duration, wholeNumber } from '../arguments.ts'
 import type { CredentialFlags } from '../login/credentials.ts'
 import { tlsOptions } from '../session.ts'
@@ -107,10 +107,10 @@ export function copy(program: Command): void {
       ),
     )
     .addOption(new Option('--without-groups', 'copy no group').conflicts('group'))
-    .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [pairIn(text)]))
+    .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [parsePair(text)]))
     .addOption(
       several('--config <name=value>', 'a config of new topics, in place of that of the source', text => [
-        pairIn(text),
+        parsePair(text),
       ]),
     )
     .option(
@@ -118,7 +118,7 @@ export function copy(program: Command): void {
       'of new topics (default: as at the source, or the default of the target if that is more; no more than there are hosts)',
       wholeNumber,
     )
-    .option('--until <time>', 'only records up to this time, such as 2026-12-24T18:00:00Z', timeIn)
+    .option('--until <time>', 'only records up to this time, such as 2026-12-24T18:00:00Z', parseTime)
     .addOption(
       new Option('--dry-run', 'say what would be copied, and what cannot be').conflicts(['follow', 'finish']),
     )
@@ -130,7 +130,7 @@ export function copy(program: Command): void {
     .option(
       '--keep <age>',
       'delete older files of the backup, such as 30d; schedules are compacted, and other compacted topics stay',
-      ageIn,
+      parseAge,
     )
     .option('--keep-while-at-source', 'with --keep: delete no records that the source still has (default)')
     .addOption(
@@ -145,7 +145,7 @@ export function copy(program: Command): void {
     )
     .option('--skip-lost', 'continue although the source has deleted records before they were copied')
     .option('--accept-retention', "continue although the target's retention will delete records")
-    .option('--bytes-per-second <n>', 'maximum rate, such as 50MB', rateIn)
+    .option('--bytes-per-second <n>', 'maximum rate, such as 50MB', parseRate)
     .option('--metrics <host:port>', 'with --follow: serve /metrics there', addressIn)
     .option('--timeout <ms>', 'how long to retry without progress', duration, 30_000)
     .option('--json', 'print JSON')
@@ -163,13 +163,13 @@ function refused(expected: string): never {
   throw new InvalidArgumentError(`Expected ${expected}.`)
 }
 
-function pairIn(text: string): Pair {
+function parsePair(text: string): Pair {
   const [, name, value] =
     /^\s*([\w.-]+)=([\w.,-]+)\s*$/.exec(text) ?? refused('two words with = between them')
   return [name!, value!]
 }
 
-function timeIn(text: string): number {
+function parseTime(text: string): number {
   const isDay = dayIn(text.slice(0, 10)) !== null
   const time =
     isDay && /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/i.test(text) ? Date.parse(text) : Number.NaN
@@ -177,11 +177,11 @@ function timeIn(text: string): number {
 }
 
 /** A bare number would be milliseconds, and delete nearly everything. */
-function ageIn(text: string): number {
+function parseAge(text: string): number {
   return /[a-z]\s*$/i.test(text) ? amount(text, 'ms') : refused('an age with its unit, such as 30d')
 }
 
-function rateIn(text: string): number {
+function parseRate(text: string): number {
   return amount(text, 'bytes/s') || refused('more than 0')
 }
 

@@ -11,7 +11,7 @@ import { typedName, wholeNumber, withName } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
 import { partitionName } from '../partition-name.ts'
 import { queueNamed } from '../queues/queue-name.ts'
-import { operationsIn } from '../security/rule-options.ts'
+import { parseOperations } from '../security/rule-options.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 
 export function explain(program: Command): void {
@@ -97,7 +97,7 @@ export function explain(program: Command): void {
     .option('--group <group>', 'with this consumer group')
     .option('--transactional-id <id>', 'with this transactional id')
     .option('--cluster', 'with the cluster')
-    .option('--operation <name>', 'only this, such as write', text => operationsIn(text)[0])
+    .option('--operation <name>', 'only this, such as write', text => parseOperations(text)[0])
     .option('--host <address>', 'from this IP address')
     .addHelpText('after', '\nExample:\n  dmq explain access billing --topic orders')
     .action(access)

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from 'dmq-wire/base/counted'
 import { printable } from 'dmq-wire/base/printable'
-import { timeIn } from 'dmq-wire/base/time-text'
+import { parseTime } from 'dmq-wire/base/time-text'
 import type {
   GroupList,
   GroupView,
@@ -116,7 +116,7 @@ function placeOf(given: string): string | number {
   const text = given.trim()
   if (/^(earliest|latest)$/i.test(text)) return text.toLowerCase()
   if (/^\d{1,15}$/.test(text)) return Number(text)
-  const time = timeIn(text)
+  const time = parseTime(text)
   if (time === null)
     throw new InvalidArgumentError('expected earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z')
   return new Date(time).toISOString()

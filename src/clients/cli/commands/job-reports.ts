@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { printable } from 'dmq-wire/base/printable'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { requestOf } from 'dmq-wire/rest/request'
 import type { AnswerOf, BodyOf, Sendable } from 'dmq-wire/rest/route'
@@ -58,7 +58,7 @@ async function logOf(
   if (log === undefined)
     throw new RequestFailed(
       'TOPIC_AUTHORIZATION_FAILED',
-      `to read logs needs READ on the topic ${scheduleNameOf(groupId)}, which --manage ${groupId} grants`,
+      `to read logs needs READ on the topic ${queueLogNameOf(groupId)}, which --manage ${groupId} grants`,
     )
   return log
 }

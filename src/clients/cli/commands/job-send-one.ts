@@ -42,7 +42,7 @@ export async function sendOne(session: Session, command: Command, groupId: strin
   if (flags.text !== true && !isJson(value))
     session.note('DOUBTFUL_LINE', 'the value is not valid JSON, and workers of dmq-queue reject it')
   const rule = idRuleOf(flags)
-  if (typeof rule === 'string') return command.error(`error: ${rule}`)
+  if (!rule.ok) return command.error(`error: ${rule.error}`)
   const add = {
     id,
     name,
@@ -53,7 +53,7 @@ export async function sendOne(session: Session, command: Command, groupId: strin
     headers,
     delayMs: flags.delay,
     deliverAt: flags.at,
-    ...rule,
+    ...rule.value,
   }
   const request = requestOf(routes.changeTrackedJobs, {
     params: { groupId },

@@ -4,7 +4,7 @@ import { counted } from 'dmq-wire/base/counted'
 import { messageOf } from 'dmq-wire/base/errors'
 import { isJson } from 'dmq-wire/base/json-text'
 import { printable } from 'dmq-wire/base/printable'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { stopThenGiveUp } from '../../../shared/io/repeated-signals.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -124,7 +124,7 @@ export async function writeRecords(
   const adder = noun === 'job' ? new JobAdder(topic, options) : undefined
   const sender = new RecordSender(
     session,
-    adder ?? new RecordWriter(scheduled === null ? topic : scheduleNameOf(topic)),
+    adder ?? new RecordWriter(scheduled === null ? topic : queueLogNameOf(topic)),
   )
   const writer = new LineWriter(sender, scheduled?.read ?? encoded)
   try {

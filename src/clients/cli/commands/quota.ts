@@ -72,14 +72,14 @@ function entityOf({ client, clientDefaults, user, userDefaults }: Whose) {
 
 function limit(text: string, before: Limits = {}): Limits {
   const [, name, value] = /^\s*(\w+)\s*=\s*(.+?)\s*$/.exec(text) ?? []
-  const number = name === undefined ? 0 : limitIn(value!, measureOf(name))
+  const number = name === undefined ? 0 : parseLimit(value!, measureOf(name))
   if (number > 0 && Number.isFinite(number)) return { ...before, [name!]: number }
   throw new InvalidArgumentError(
     `Expected NAME=NUMBER, such as producer_byte_rate=1048576. The names are ${LIMITS}.`,
   )
 }
 
-function limitIn(text: string, measure: Measure | null): number {
+function parseLimit(text: string, measure: Measure | null): number {
   if (/^(\d+\.?\d*|\.\d+)(e\+?\d+)?$/i.test(text)) return Number(text)
   return measure === null ? Number(text.replace(/\s*%$/, '')) : amount(text, measure)
 }

@@ -9,7 +9,7 @@ import { partitionName } from '../partition-name.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 
-/** A storage node reads whole segments before it answers, and may write them anew. */
+/** A storage node reads whole segments before it answers, and may write them again. */
 const ANSWER_MS = 600_000
 
 type Loss = LostRanges['lost'][number] & { readonly brokerId: number }

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { counted } from 'dmq-wire/base/counted'
 import { printable } from 'dmq-wire/base/printable'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { timeText } from 'dmq-wire/base/time-text'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { ScheduleView } from 'dmq-wire/rest/routes/schedules'
@@ -46,7 +46,7 @@ async function shown(
   name: string,
   query: { readonly id?: string; readonly limit?: number },
 ): Promise<ScheduleView> {
-  const params = { topic: scheduleNameOf(name) }
+  const params = { topic: queueLogNameOf(name) }
   return session.client.call(routes.relayedShowSchedule, { params, query: { ...query, onlyRecords: true } })
 }
 
@@ -68,7 +68,7 @@ async function cancelOne(session: Session, name: string, { cancel: id }: Flags):
   // A tombstone would also remove a scheduled job of the queue.
   if ((await shown(session, name, { id: id! })).jobs.length === 0)
     throw new RequestFailed('UNKNOWN_JOB', `${name} has no delayed record with the id ${JSON.stringify(id)}`)
-  const sender = new RecordSender(session, new RecordWriter(scheduleNameOf(name)))
+  const sender = new RecordSender(session, new RecordWriter(queueLogNameOf(name)))
   const [result] = await sender.send([JSON.stringify({ key: id, value: null })]).finally(() => sender.close())
   if ('error' in result!) throw new RequestFailed(result.error.code, result.error.message)
   session.print({ cancelled: 1 }, () => `the delayed record ${printable(id!)} is cancelled`)
@@ -78,7 +78,7 @@ async function cancelAll(session: Session, name: string, { yes = false }: Flags)
   let cancelled = yes ? 0 : (await shown(session, name, {})).count
   for (let isDone = !yes; !isDone;) {
     const step = await (await storageClient(session)).call(routes.cancelDelayedRecords, {
-      params: { topic: scheduleNameOf(name) },
+      params: { topic: queueLogNameOf(name) },
     })
     cancelled += step.count
     isDone = step.isDone

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { amountIn } from 'dmq-wire/base/units'
+import { parseAmount } from 'dmq-wire/base/units'
 import type { DeletedRecords } from 'dmq-wire/rest/record-schemas'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -34,7 +34,7 @@ export function deleteRecords(group: Command): void {
 
 /** Turns an age into a time. A number without a unit is an offset. */
 function withoutAge(before: string): string {
-  const ms = /[a-z]$/i.test(before) ? amountIn(before, 'ms') : null
+  const ms = /[a-z]$/i.test(before) ? parseAmount(before, 'ms') : null
   return ms === null ? before : new Date(Math.max(0, Date.now() - Number(ms))).toISOString()
 }
 

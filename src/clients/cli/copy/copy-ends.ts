@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { withHome } from 'dmq-wire/io/text-file'
-import { bucketIn } from '../../../shared/base/bucket-address.ts'
+import { parseBucket } from '../../../shared/base/bucket-address.ts'
 import { dialForeign } from '../../../shared/io/foreign-socket.ts'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { LockFile } from '../../../shared/io/lock-file.ts'
@@ -114,7 +114,7 @@ export class Ends {
     setFlagsFromString('--heap-growing-percent=40')
     const { s3Endpoint: endpoint, timeout } = this.#flags
     const timeoutMs = Math.max(timeout, REQUEST_MS_MIN)
-    const store = new BucketStore(new S3Bucket({ ...bucketIn(end)!, endpoint, timeoutMs }), {
+    const store = new BucketStore(new S3Bucket({ ...parseBucket(end)!, endpoint, timeoutMs }), {
       clock: nodeClock,
       owner: `process ${process.pid} on ${hostname()}, run ${randomUUID().slice(0, 8)}`,
       leaseMs: LEASE_MS,

@@ -1,7 +1,7 @@
 // What `--from` and `--to` name, and the mistakes that show in the command line alone.
 
 import { nodeUrl, plainHost } from 'dmq-wire/base/node-address'
-import { bucketIn } from '../../../shared/base/bucket-address.ts'
+import { parseBucket } from '../../../shared/base/bucket-address.ts'
 import { givenConfigFault } from '../../copy/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 
@@ -52,7 +52,7 @@ function mistakeInBuckets({ from, to = '', s3Endpoint }: CopyFlags): string | nu
   const buckets = [from, to].filter(isBucket)
   if (buckets.some(end => /^s3:\/\/[^/]*@/i.test(end)))
     return 'a bucket takes no login in its URL, since others see the command line. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
-  const odd = buckets.find(end => bucketIn(end) === null)
+  const odd = buckets.find(end => parseBucket(end) === null)
   if (odd !== undefined)
     return `${odd} is not a bucket; expected s3://bucket/prefix. Another server than Amazon's is named by --s3-endpoint`
   if (s3Endpoint === undefined) return null

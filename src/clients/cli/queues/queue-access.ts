@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import { unknownQueue } from '../../../shared/metadata/old-queues.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client/client.ts'
@@ -48,7 +48,7 @@ export async function storageClient(session: Session, waitMs = 0): Promise<RestC
 
 /** Works with the topic that holds the log of a queue. */
 export function inSchedule<T>(queue: string, work: (schedule: string) => Promise<T>): Promise<T> {
-  return work(scheduleNameOf(queue)).catch(error => {
+  return work(queueLogNameOf(queue)).catch(error => {
     if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
     const { code, message } = unknownQueue(queue)
     throw new RequestFailed(code, message)

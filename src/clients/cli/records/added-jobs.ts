@@ -1,9 +1,10 @@
 // The lines of `dmq job send`, as a queue takes them.
 
 import { randomUUID } from 'node:crypto'
+import { unwrap } from 'dmq-wire/base/result'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { ChangeWriter } from 'dmq-wire/rest/client/change-writer'
-import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/ticket-writer'
+import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/idempotent-writer'
 import { idRuleOf } from 'dmq-wire/rest/id-rule'
 import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import type { Content } from 'dmq-wire/rest/record-schemas'
@@ -53,6 +54,6 @@ export class JobAdder implements LineStore {
     }
     if (!isDelayed) return { ...job, id: header(ID) ?? randomUUID(), key }
     const { id, delay: delayMs, at: deliverAt } = this.#flags
-    return { ...job, id: key, key: header(KEY), delayMs, deliverAt, ...(idRuleOf({ id }) as object) }
+    return { ...job, id: key, key: header(KEY), delayMs, deliverAt, ...unwrap(idRuleOf({ id })) }
   }
 }

@@ -59,8 +59,10 @@ function withoutCr(line: Buffer): Buffer {
 /** Reads lines of JSON. A key or a partition of the flags replaces that of the line, and their headers are added. */
 export function jsonLines({ key, header, partition }: LineForm, doubt: Doubt): LineReader {
   return line => {
-    const record = parseRecordLine(line)
-    if (record === null || typeof record === 'string') return record
+    const parsed = parseRecordLine(line)
+    if (!parsed.ok) return parsed.error
+    const record = parsed.value
+    if (record === null) return null
     if (
       record.offset === undefined &&
       (timeLike(record.timestamp ?? 0)?.time ?? record.timestamp) !== record.timestamp

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { exchange } from 'dmq-wire/rest/client/call'
+import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/idempotent-writer'
+import { IdempotentWriter } from 'dmq-wire/rest/client/idempotent-writer'
 import { asFailure } from 'dmq-wire/rest/client/request-failed'
-import type { Failover, WriteOutcome } from 'dmq-wire/rest/client/ticket-writer'
-import { TicketWriter } from 'dmq-wire/rest/client/ticket-writer'
 import type { WrittenLine } from 'dmq-wire/rest/record-schemas'
 import type { RestAnswer, RestRequest } from 'dmq-wire/rest/request'
 import { HttpClient } from '../../../shared/io/http-client.ts'
@@ -19,10 +19,10 @@ const ATTEMPTS_MIN = 3
 export type LineStore = { write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> }
 
 export class RecordWriter implements LineStore {
-  readonly #writer: TicketWriter
+  readonly #writer: IdempotentWriter
 
   constructor(topic: string) {
-    this.#writer = new TicketWriter(topic)
+    this.#writer = new IdempotentWriter(topic)
   }
 
   write(lines: readonly string[], failover: Failover): Promise<WriteOutcome> {

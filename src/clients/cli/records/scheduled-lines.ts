@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { commandLine } from 'dmq-wire/base/command-line'
-import { delayIn, dueTimeIn } from 'dmq-wire/base/due-time'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { parseDelay, parseDueTime } from 'dmq-wire/base/due-time'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
+import { type Result, unwrap } from 'dmq-wire/base/result'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
 import type { LineReader } from './line-records.ts'
@@ -10,19 +11,18 @@ import type { LineReader } from './line-records.ts'
 /** `delay`: milliseconds. `at`: epoch milliseconds. */
 export type ScheduleFlags = { readonly delay?: number; readonly at?: number; readonly id?: string }
 
-function checked(read: number | string): number {
-  if (typeof read === 'string') throw new InvalidArgumentError(`${read}.`)
-  return read
+function checked(read: Result<number>): number {
+  return unwrap(read, message => new InvalidArgumentError(`${message}.`))
 }
 
 export function timeOptions(command: Command): Command {
   return command
     .option('--delay <duration>', 'deliver it after this delay, such as 90s or 3d', text =>
-      checked(delayIn(text)),
+      checked(parseDelay(text)),
     )
     .addOption(
       new Option('--at <time>', 'deliver it at this time, such as 2026-12-24T18:00:00Z')
-        .argParser(text => checked(dueTimeIn(text)))
+        .argParser(text => checked(parseDueTime(text)))
         .conflicts('delay'),
     )
 }
@@ -60,6 +60,6 @@ export class ScheduledLines {
 export function withoutSchedule(error: unknown, topic: string): unknown {
   if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) return error
   return error.reworded({
-    message: `${topic} has no schedule: the topic ${scheduleNameOf(topic)} does not exist. ${commandLine('queue create', [topic])} adds it`,
+    message: `${topic} has no schedule: the topic ${queueLogNameOf(topic)} does not exist. ${commandLine('queue create', [topic])} adds it`,
   })
 }

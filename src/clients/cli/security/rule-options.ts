@@ -60,13 +60,13 @@ export function ruleOptions(command: Command): Command {
   return applicationOptions(command)
     .option('--topic <topic>', 'with --operation: a topic', several)
     .option('--cluster', 'with --operation: the cluster')
-    .option('--operation <names>', 'such as read,describe-configs; or all', operationsIn)
+    .option('--operation <names>', 'such as read,describe-configs; or all', parseOperations)
     .option('--deny', 'create deny ACLs, which override all allow ACLs')
     .option('--host <address>', 'only for clients at this IP address, or in a network such as 10.0.0.0/8')
     .option('--literal', 'a * at the end of a name is a part of it')
 }
 
-export function operationsIn(text: string, before: readonly Operation[] = []): Operation[] {
+export function parseOperations(text: string, before: readonly Operation[] = []): Operation[] {
   const names = text.split(',').map(name => name.trim().toUpperCase().replaceAll('-', '_'))
   if (names.every(name => Object.hasOwn(OPERATIONS, name))) return [...before, ...(names as Operation[])]
   throw new InvalidArgumentError(

@@ -82,7 +82,7 @@ export function useRead<R extends Route>(
   return { ...state, isCurrent: state.asked === asked }
 }
 
-export function useRights(
+export function usePermissions(
   of: { readonly topic: string } | { readonly group: string } | null,
 ): RightsView | null {
   return useRead(of && requestOf(routes.describeRights, { query: of }), 'version').data

@@ -10,7 +10,7 @@ import { isOpen } from '../../../shared/security/mode.ts'
 import { apiErrorOf } from '../api/client.ts'
 import { now } from '../api/feed.ts'
 import { useRead } from '../api/use-read.ts'
-import { AsOf, Empty, NoRight, Problem, Time, Title } from '../parts/basics.tsx'
+import { AsOf, Empty, NoPermission, Problem, Time, Title } from '../parts/basics.tsx'
 import { Choice, Field, useFields } from '../parts/fields.tsx'
 import { type Column, Table } from '../parts/table.tsx'
 import { go, href, useQuery } from '../state/route.ts'
@@ -124,7 +124,7 @@ function Events({ events, error }: Found): VNode {
   const isRefused = error?.code === 'TOPIC_AUTHORIZATION_FAILED' || error?.code === 'UNAUTHENTICATED'
   if (error?.code === 'UNKNOWN_TOPIC' || (mode !== undefined && isOpen(mode)))
     return <Empty>This cluster has no audit log. A secure one has.</Empty>
-  if (isRefused) return <NoRight to="read the audit log" />
+  if (isRefused) return <NoPermission to="read the audit log" />
   if (error !== null) return <Problem error={error} />
   if (events.length === 0) return <Empty>No event matches.</Empty>
   return (

@@ -212,7 +212,7 @@ export function Tabs({
   )
 }
 
-export function NoRight({ to }: { readonly to: string }): VNode {
+export function NoPermission({ to }: { readonly to: string }): VNode {
   return (
     <Empty>
       <p>You lack the permission to {to}. An administrator can grant it.</p>

@@ -116,7 +116,7 @@ export function changesOf<Name extends string>(
 }
 
 /** Reads lines such as `name=value`. A line without `=` has an empty value. */
-export function pairsIn(text: string): [name: string, value: string][] {
+export function parsePairs(text: string): [name: string, value: string][] {
   return text
     .split('\n')
     .filter(line => line.trim() !== '')

@@ -10,7 +10,7 @@ export type Column<Row> = {
   /** Stands in the place of the title. */
   readonly head?: VNode
   readonly cell: (row: Row) => ComponentChildren
-  /** `number`: right-aligned. `wide`: left out on a phone. `long`: takes the room that is left, and is cut. `wrap`: may have several lines. */
+  /** `number`: right-aligned. `wide`: left out on a phone. `long`: takes the space that is left, and is cut. `wrap`: may have several lines. */
   readonly is?: string
   /** The value of `sort` in the address. */
   readonly sort?: string

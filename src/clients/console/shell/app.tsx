@@ -20,7 +20,7 @@ import { SubjectPage } from '../pages/schemas/subject.tsx'
 import { SubjectsPage } from '../pages/schemas/subjects.tsx'
 import { TopicPage } from '../pages/topics/topic.tsx'
 import { TopicsPage } from '../pages/topics/topics.tsx'
-import { Empty, NoRight, Title } from '../parts/basics.tsx'
+import { Empty, NoPermission, Title } from '../parts/basics.tsx'
 import { route } from '../state/route.ts'
 import { theme } from '../state/settings.ts'
 import { useStore } from '../state/store.ts'
@@ -94,7 +94,7 @@ function Page({
             <a href="#/">Go to the first page</a>
           </Empty>
         ) : (
-          <NoRight to="describe the cluster" />
+          <NoPermission to="describe the cluster" />
         )}
       </>
     )

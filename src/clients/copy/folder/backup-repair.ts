@@ -119,13 +119,13 @@ export class BackupRepair implements Repair {
     return this.#parts.pages.update(one)
   }
 
-  async mend(place: TopicPartition, refetch: Refetch): Promise<string[]> {
+  async repair(place: TopicPartition, refetch: Refetch): Promise<string[]> {
     await this.#parts.save()
     const saved = this.#savedAt(place)!
-    const left = await this.#mendCompacted({ place, saved }, refetch)
+    const left = await this.#repairCompacted({ place, saved }, refetch)
     for (const base of this.#damagedIn(place).filter(one => one >= saved.start))
       try {
-        left.push(...(await this.#mendFile((await this.#parts.pages.fileAt(place, saved, base))!, refetch)))
+        left.push(...(await this.#repairFile((await this.#parts.pages.fileAt(place, saved, base))!, refetch)))
       } catch (error) {
         if (!(error instanceof Unreadable)) throw error
         left.push(`${nameOf(place)}: a damaged file is not fixed: ${error.message}`)
@@ -154,7 +154,7 @@ export class BackupRepair implements Repair {
     return null
   }
 
-  async #mendCompacted(placed: Placed, refetch: Refetch): Promise<string[]> {
+  async #repairCompacted(placed: Placed, refetch: Refetch): Promise<string[]> {
     const { place, saved } = placed
     const damaged = saved.compacted?.files.find(({ isDamaged }) => isDamaged)
     if (damaged === undefined) return []
@@ -185,11 +185,11 @@ export class BackupRepair implements Repair {
   }
 
   /** The file keeps its name, by which Kafka finds its offsets, so it is replaced as a whole. */
-  async #mendFile(one: Located, refetch: Refetch): Promise<string[]> {
+  async #repairFile(one: Located, refetch: Refetch): Promise<string[]> {
     const { place } = one
     const { store, tell } = this.#parts
     const batches: Buffer[] = []
-    const mended: string[] = []
+    const repaired: string[] = []
     const left: string[] = []
     let isForeign = false
     for await (const stretch of new LogFileReader(store, one).stretches()) {
@@ -201,13 +201,13 @@ export class BackupRepair implements Repair {
         left.push(`${nameOf(place)}: ${stretch.damage}, and is not fixed: ${found}`)
       else for (const batch of found) batches.push(batch)
       if (stretch.damage !== undefined && typeof found !== 'string')
-        mended.push(`${nameOf(place)}: ${stretch.damage}. The ${rangeText(range)} are written again`)
+        repaired.push(`${nameOf(place)}: ${stretch.damage}. The ${rangeText(range)} are written again`)
     }
     if (left.length > 0) return left
     // After a crash, the old file and the new one must both pass for this topic's.
     if (!isForeign) one.file.checksums = undefined
     await this.#replace(one, batches)
-    for (const note of mended) tell(note)
+    for (const note of repaired) tell(note)
     return []
   }
 

@@ -50,8 +50,8 @@ import {
   type SavedTopic,
 } from './manifest.ts'
 import { assertNotMixedUp, folderOf, logName, PartitionFolders } from './partition-folders.ts'
+import { QueueLogCompaction } from './queue-log-compaction.ts'
 import { savedDeletions, withoutUndone } from './saved-deletions.ts'
-import { ScheduleCompaction } from './schedule-compaction.ts'
 
 export type FolderOptions = KeepRules &
   CatalogLimits & {
@@ -90,7 +90,7 @@ export class FolderTarget implements Target {
   readonly #catalog: CatalogWriter
   readonly #folders: PartitionFolders
   /** Null: all records are kept. */
-  readonly #compaction: ScheduleCompaction | null
+  readonly #compaction: QueueLogCompaction | null
   /** The partitions as of the last sync, by their names, to go back to when the store loses appends. */
   #synced = new Map<string, SavedPartition>()
   /** Last files that cannot be read, and so not be continued. */
@@ -130,7 +130,7 @@ export class FolderTarget implements Target {
     this.#pages = pages
     this.#catalog = new CatalogWriter(store, pages, manifest, options)
     this.#compaction =
-      keepMs === undefined ? null : new ScheduleCompaction(store, pages, { ...options, keepMs })
+      keepMs === undefined ? null : new QueueLogCompaction(store, pages, { ...options, keepMs })
     this.repair = new BackupRepair({
       store,
       pages,
@@ -434,16 +434,16 @@ export class FolderTarget implements Target {
 
   /** Lets go of files that have expired. Returns whether there may be more. */
   async #expire(whole: readonly WholeTopic[]): Promise<boolean> {
-    const room = (): number => EXPIRED_AT_ONCE - this.#expired.length
+    const space = (): number => EXPIRED_AT_ONCE - this.#expired.length
     for (const { name, starts } of whole)
-      for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, room)) {
+      for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, space)) {
         this.#options.tell(deletionText(expired, 'deletes'))
         for (const base of expired.bases) this.#expired.push(logName(expired.next, { base }))
         this.#expired.push(...this.#pages.beginWith(expired.next, expired.bytes))
         // No undoing may bring back a file that is going to be removed.
         this.#synced.set(nameOf(expired.next.place), structuredClone(expired.next.saved))
       }
-    return room() <= 0
+    return space() <= 0
   }
 
   async deletionsIn(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]> {

@@ -119,19 +119,19 @@ export type FoundManifest = { readonly manifest: Manifest; readonly damage?: str
 export async function readManifest(store: BackupStore): Promise<FoundManifest | null> {
   const path = store.locate(MANIFEST)
   const bytes = await store.readFile(MANIFEST)
-  const manifest = bytes && manifestIn(bytes, path)
+  const manifest = bytes && parseManifest(bytes, path)
   if (manifest !== null) return { manifest }
 
   const spareBytes = await store.readFile(SPARE_MANIFEST)
   if (bytes === null && spareBytes === null) return null
   const damage = bytes === null ? `${path} is missing` : `${path} is damaged, or was edited`
-  const spare = spareBytes && manifestIn(spareBytes, store.locate(SPARE_MANIFEST))
+  const spare = spareBytes && parseManifest(spareBytes, store.locate(SPARE_MANIFEST))
   if (spare === null) throw new FatalError(`${damage}. Take it from an earlier copy of the folder`)
   return { manifest: spare, damage: `${damage}; ${SPARE_MANIFEST} stands in for it, and may be older` }
 }
 
 /** Null: the bytes are damaged. Throws {@link FatalError}. */
-function manifestIn(bytes: Buffer, path: string): Manifest | null {
+function parseManifest(bytes: Buffer, path: string): Manifest | null {
   const { format, checksum, ...manifest } = fieldsIn(bytes)
   if (typeof format === 'number' && format > FORMAT)
     throw new FatalError(

@@ -7,7 +7,7 @@ import { nameOf } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 import type { LogFile, Placed } from './manifest.ts'
 
-/** Leaves room for a mark and a partition within the 255 bytes of a file name. */
+/** Leaves space for a mark and a partition within the 255 bytes of a file name. */
 const MARKED_NAME_MAX = 230
 
 export function folderOf({ place, saved }: Placed): string {

@@ -13,7 +13,7 @@ const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 
 /** Reads the properties of a Kafka client, by Java's names or librdkafka's. `password` goes before that of the file. Throws {@link FatalError}. */
 export function readLoginSettings(file: string, password?: string): LoginSettings {
-  const given = propertiesIn(readPem(withHome(file)).text)
+  const given = parseProperties(readPem(withHome(file)).text)
   const first = (...names: string[]): string | undefined => names.map(name => given.get(name)).find(Boolean)
   const fault = (text: string): FatalError => new FatalError(`${file}: ${text}`)
   if (given.size === 0) throw fault('it has no setting; expected lines such as security.protocol=SASL_SSL')
@@ -57,7 +57,7 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
 const OF_JAVA = /^(sasl\.jaas\.config|ssl\.\w+store\.location)$/
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' }
 
-function propertiesIn(text: string): Map<string, string> {
+function parseProperties(text: string): Map<string, string> {
   const found = new Map<string, string>()
   const lines = text.split(/\r\n?|\n/)
   for (let i = 0; i < lines.length; i++) {

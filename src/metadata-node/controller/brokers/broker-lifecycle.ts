@@ -276,7 +276,7 @@ export class BrokerLifecycle {
     const begins = isActiveStatus(broker.status)
     if (begins) await this.#setStatus(broker, 'SHUTTING_DOWN', 'it asked to stop')
 
-    // A broker that was fenced during its shutdown and came back begins anew: the others have to know the new changes.
+    // A broker that was fenced during its shutdown and came back begins again: the others have to know the new changes.
     if (begins || this.sessions.shutdownOf(brokerId)?.epoch !== epoch)
       this.sessions.shutsDown(brokerId, {
         epoch,
@@ -379,7 +379,7 @@ export class BrokerLifecycle {
     const { brokerId } = broker
     if (this.#fencing.has(brokerId)) return
     this.#fencing.add(brokerId)
-    // Leadership may be lost meanwhile: then the next controller decides anew.
+    // Leadership may be lost meanwhile: then the next controller decides again.
     this.#setStatus(broker, 'OFFLINE', reason, by)
       .catch(() => {})
       .finally(() => this.#fencing.delete(brokerId))

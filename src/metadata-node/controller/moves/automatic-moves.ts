@@ -177,7 +177,7 @@ export class AutomaticMoves {
     await this.#giveUp(returned)
   }
 
-  /** Gives up moves that cannot end without a broker that stays away. They would hold up all others, and are planned anew. */
+  /** Gives up moves that cannot end without a broker that stays away. They would hold up all others, and are planned again. */
   async #giveUpForLost(): Promise<void> {
     const { image } = this.#parts.metadata
     const away = this.#awayIds()

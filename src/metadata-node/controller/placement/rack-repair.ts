@@ -1,5 +1,5 @@
 import { type Assignments, ROWS_PER_STEP } from './assignments.ts'
-import { mendsSpread } from './racks.ts'
+import { improvesSpread } from './racks.ts'
 import type { ReplicaBoard } from './replica-board.ts'
 
 /** A broker of the host or the rack that held the most replicas of a partition, and how many these were. */
@@ -92,11 +92,11 @@ class RackRepair {
     const members = this.#assignments.at(partition)
     const holders = [...members].filter(broker => this.#takes(broker)).reverse()
     const sharing = holders.filter(broker => this.#sharesHost(members, broker))
-    return this.#bestMove(members, sharing, () => true) ?? this.#bestMove(members, holders, mendsSpread)
+    return this.#bestMove(members, sharing, () => true) ?? this.#bestMove(members, holders, improvesSpread)
   }
 
   /** `helps`: whether a replica is to go from a rack with so many of the partition to one with so many. */
-  #bestMove(members: Int32Array, holders: readonly number[], helps: typeof mendsSpread): Move | null {
+  #bestMove(members: Int32Array, holders: readonly number[], helps: typeof improvesSpread): Move | null {
     const from = best(holders, (a, b) => {
       const byCrowd = this.#inRackOf(members, b) - this.#inRackOf(members, a)
       return byCrowd || this.#level(b, 0) - this.#level(a, 0)

@@ -58,6 +58,6 @@ export function keepsSpread(from: number, to: number): boolean {
 }
 
 /** Returns whether the same step would spread the partition more evenly than before. */
-export function mendsSpread(from: number, to: number): boolean {
+export function improvesSpread(from: number, to: number): boolean {
   return to + 2 <= from
 }

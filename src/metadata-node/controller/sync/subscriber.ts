@@ -39,7 +39,7 @@ export type Subscriber = {
 
 export type Acknowledged = { readonly version: number; readonly stateHash: string | null }
 
-/** Starts anew for a new incarnation, which has reported nothing yet. Divergences of the one before stay known: they may be why this one is here. */
+/** Starts again for a new incarnation, which has reported nothing yet. Divergences of the one before stay known: they may be why this one is here. */
 export function newSubscriber(broker: Broker, before?: Subscriber): Subscriber {
   return {
     broker,

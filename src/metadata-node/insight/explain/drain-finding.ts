@@ -3,7 +3,7 @@ import { drainStateText, neededText } from 'dmq-wire/rest/texts/drain-text'
 import type { DrainReport } from '../servers/drain-state.ts'
 import { advice, dmq } from './advice.ts'
 import { type Finding, finding } from './finding.ts'
-import { firstOf, NAMED_MAX } from './held-replicas.ts'
+import { firstOf, NAMED_MAX } from './hosted-replicas.ts'
 
 /** For a broker that is drained or decommissioned, or is to be. */
 export function drainFinding(report: DrainReport): Finding {

@@ -1,5 +1,5 @@
 import type { Acl, Operation } from 'dmq-wire/security/acl'
-import { CLUSTER_NAME, needText } from 'dmq-wire/security/acl'
+import { CLUSTER_NAME, permissionText } from 'dmq-wire/security/acl'
 import { ANONYMOUS, USER } from 'dmq-wire/security/caller'
 import type { AccessParts } from '../../../shared/security/access.ts'
 import { aclCommand, aclFor } from '../../../shared/security/acl-commands.ts'
@@ -33,11 +33,12 @@ export function explainAccess({ table, mode }: Pick<AccessParts, 'table' | 'mode
     const need = { operation: wanted, resourceType, resourceName }
     const verdict = authorize(table, { principal, address }, need)
     const because = [finding(verdict.isAllowed ? 'ACCESS_ALLOWED' : 'ACCESS_DENIED', verdictText(verdict))]
-    if (verdict.isAllowed) return finding('ACCESS_ALLOWED', `${user} may ${needText(need)}`, { because })
+    if (verdict.isAllowed)
+      return finding('ACCESS_ALLOWED', `${user} may ${permissionText(need)}`, { because })
     const denying = verdict.by as Acl | null
     const allowing = aclFor(principal, need)
     const remedy = denying === null ? allowing && aclCommand('add', allowing) : aclCommand('remove', denying)
-    return finding('ACCESS_DENIED', `${user} may not ${needText(need)}`, {
+    return finding('ACCESS_DENIED', `${user} may not ${permissionText(need)}`, {
       because,
       ...(remedy === null ? {} : { remedy }),
     })

@@ -20,6 +20,7 @@ import { commitFinding } from './explain-group.ts'
 import { explainPartition } from './explain-partition.ts'
 import { queueFindings, type Ranked } from './explain-queues.ts'
 import { type Finding, type FindingCode, finding } from './finding.ts'
+import { foreignNodeFindings } from './foreign-node-findings.ts'
 import { sharedHosts } from './host-findings.ts'
 import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
@@ -27,7 +28,6 @@ import { joins, missingVoters } from './missing-voters.ts'
 import { type RecoveryVerdicts, recordsMissing } from './restore-findings.ts'
 import { retentionFindingsOfAll } from './retention-findings.ts'
 import { storageFindings } from './storage-findings.ts'
-import { strangerFindings } from './stranger-findings.ts'
 import { keptObjects } from './tier-findings.ts'
 import { troublesOf } from './troubles.ts'
 
@@ -76,7 +76,7 @@ export function explainCluster(facts: ClusterFacts): Verdict {
     ...partitionsWith('leaderless', facts),
     ...missingRecords(facts),
     ...partitionsWith('underMinIsr', facts),
-    ...refusedStrangers(facts),
+    ...refusedForeignNodes(facts),
     ...quorumFindings(facts),
     ...brokerFindings(facts),
     ...partitionsWith('underReplicated', facts),
@@ -182,7 +182,7 @@ function firstIn(findings: readonly Finding[]): Partial<Finding> {
   )
 }
 
-function refusedStrangers({ image, quorum, brokers }: ClusterFacts): Ranked[] {
+function refusedForeignNodes({ image, quorum, brokers }: ClusterFacts): Ranked[] {
   const all = [
     ...(quorum.refusals ?? []).map(({ nodeId, strangers }) => ({
       refusedBy: `metadata node ${nodeId}`,
@@ -196,7 +196,7 @@ function refusedStrangers({ image, quorum, brokers }: ClusterFacts): Ranked[] {
   // An empty cluster beside records was most likely founded by mistake, and its clients miss their topics.
   const isInItsPlace = ({ code }: Finding): boolean =>
     code === 'OTHER_CLUSTER' && image.topicNames.every(name => INTERNAL_TOPICS.has(name))
-  return strangerFindings(all).map(found =>
+  return foreignNodeFindings(all).map(found =>
     ranked(isInItsPlace(found) ? 'BROKEN' : 'AT_RISK', 'quorum', null, found),
   )
 }

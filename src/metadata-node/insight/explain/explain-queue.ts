@@ -8,7 +8,7 @@ import { durationText } from '../../../shared/base/duration.ts'
 import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { withoutStack } from '../../../shared/protocol/rest/reason-groups.ts'
@@ -144,7 +144,7 @@ export function partlyPromoted({ name, topics, letterTopic }: QueueRow, image: I
     topic !== null && Boolean(image.topic(topic)?.config[COPY_OF])
   if (topics.some(isCopy)) return []
   const waiting = [
-    [scheduleNameOf(name), 'its jobs'],
+    [queueLogNameOf(name), 'its jobs'],
     [letterTopic, 'its dead letters'],
   ] as const
   return waiting

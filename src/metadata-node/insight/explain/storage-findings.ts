@@ -1,5 +1,5 @@
 import { counted } from 'dmq-wire/base/counted'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { timeText } from 'dmq-wire/base/time-text'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
@@ -12,10 +12,10 @@ import { lostInBucket, objectsStay, outOfReach, tierFails, waitsForBucket } from
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
 
-/** To empty less makes no room. */
+/** To empty less makes no space. */
 const TOLD_BYTES_MIN = 1024 * 1024
 
-const MAKE_ROOM = advice`enlarge the disk, or free it: ${dmq('topic delete-records')}, ${dmq('topic alter -c retention.ms=...')}, ${dmq('topic delete')}, or ${dmq('reassign')}`
+const FREE_SPACE_ADVICE = advice`enlarge the disk, or free it: ${dmq('topic delete-records')}, ${dmq('topic alter -c retention.ms=...')}, ${dmq('topic delete')}, or ${dmq('reassign')}`
 
 /** Null: the broker can write. `health`: its last report, which only the controller has. */
 export function whyCannotWrite(
@@ -25,8 +25,8 @@ export function whyCannotWrite(
   const fault = noted ?? health?.fault
   if (fault === undefined) return null
   const what = `broker ${brokerId} takes no records${fault.copies ? ' of clients' : ', and copies none'}: ${fault.reason}`
-  const remedy = advice`${MAKE_ROOM}. The broker then takes part again by itself`
-  const because = health?.largest?.filter(({ bytes }) => bytes >= TOLD_BYTES_MIN).map(takesRoom)
+  const remedy = advice`${FREE_SPACE_ADVICE}. The broker then takes part again by itself`
+  const because = health?.largest?.filter(({ bytes }) => bytes >= TOLD_BYTES_MIN).map(takesSpace)
   return finding('CANNOT_WRITE', what, {
     remedy,
     ...(because && { because }),
@@ -34,13 +34,13 @@ export function whyCannotWrite(
   })
 }
 
-function takesRoom({ topic, bytes, queue }: NonNullable<StorageHealth['largest']>[number]): Finding {
+function takesSpace({ topic, bytes, queue }: NonNullable<StorageHealth['largest']>[number]): Finding {
   const takes = `${sizeText(bytes)} there`
   if (queue === undefined)
     return finding('TAKES_ROOM', `the topic ${topic} takes ${takes}`, {
       remedy: advice`${dmq('topic delete-records', [topic], { '--before': 'TIME' })} drops its older records, also those that a queue or a group has yet to read`,
     })
-  if (topic !== scheduleNameOf(queue))
+  if (topic !== queueLogNameOf(queue))
     return finding('TAKES_ROOM', `the dead letters of the queue ${queue} take ${takes}`, {
       remedy: advice`they are copies of its dead jobs, for other readers. ${dmq('topic delete-records', [topic], { '--before': 'latest' })} drops them`,
     })
@@ -85,7 +85,7 @@ function diskFills(brokerId: number, { fullInMs, topics }: NonNullable<StorageHe
   const when = minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
   return finding('DISK_FILLS', `at the present rate, the disk of broker ${brokerId} is full in ${when}`, {
     because,
-    remedy: MAKE_ROOM,
+    remedy: FREE_SPACE_ADVICE,
   })
 }
 

@@ -74,7 +74,7 @@ export class Trends {
     return this.#flow(this.#nodes.get(brokerId))
   }
 
-  /** A topic without a track has not changed, if there was room for one. */
+  /** A topic without a track has not changed, if there was space for one. */
   ofTopic(topicId: string): TrendsView {
     const now = this.#topics.size < TRACKS_MAX ? this.#last.topics.get(topicId) : undefined
     return this.#flow(this.#topics.get(topicId) ?? (now && trackOf(rowOf(now))))

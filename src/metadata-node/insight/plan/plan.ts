@@ -29,7 +29,7 @@ type Parts = { readonly metadata: MetadataState; readonly clock: Clock }
  * Returns what commands would come to, one after the other. The code that decides them when they are applied decides here,
  * but nothing is written. Moves that they begin are played to their end: every broker that is to hold a replica, and is
  * there, catches up. Everything else goes on between two large commands. The plan must be about one version: if the
- * metadata changed meanwhile, it is made anew. Throws OVERLOADED when that happens too often. If a command would be refused
+ * metadata changed meanwhile, it is made again. Throws OVERLOADED when that happens too often. If a command would be refused
  * as a whole, throws that refusal.
  */
 export async function planOf(parts: Parts, commands: Commands): Promise<Plan> {

@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/base/assert.ts'
 import { GroupCommit } from '../group-commit.ts'
-import { type Batch, BEGIN_ANEW, DamagedLog, type Log } from '../raft-log.ts'
+import { type Batch, DamagedLog, type Log, START_OVER } from '../raft-log.ts'
 import type { LogRow, LogTable } from './log-table.ts'
 
 /** Spreads a record over the columns of a row, and makes it from them again. */
@@ -35,7 +35,7 @@ export class SqlLog implements Log {
     for (const [i, { index }] of rows.entries()) {
       if (index === firstIndex + i) continue
       throw new DamagedLog(
-        `raft_log: row ${firstIndex + i} is expected, found is row ${index}. ${BEGIN_ANEW}`,
+        `raft_log: row ${firstIndex + i} is expected, found is row ${index}. ${START_OVER}`,
       )
     }
     return new SqlLog(options, firstIndex, rows.map(options.codec.decode), state)

@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { timeIn, timeMeantBy } from 'dmq-wire/base/time-text'
+import { parseTime, timeMeantBy } from 'dmq-wire/base/time-text'
 import { nameIn } from 'dmq-wire/rest/named-path'
 import { requestOf } from 'dmq-wire/rest/request'
 import { onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
@@ -28,7 +28,7 @@ import {
   askStorage,
   type Coordinated,
 } from '../../node/storage-requests.ts'
-import { type Context, type LookoutContext, lookoutEndpoint, metadataEndpoint } from '../context.ts'
+import { type Context, type MonitorContext, metadataEndpoint, monitorEndpoint } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 
 type Position = PositionsAnswer['positions'][number]
@@ -44,14 +44,14 @@ export const handleListGroups = metadataEndpoint(routes.listGroups, async (conte
   return { groups: groups.toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1)), silent }
 })
 
-export const handleDescribeGroup = lookoutEndpoint(
+export const handleDescribeGroup = monitorEndpoint(
   routes.describeGroup,
   (context, { params, query, caller }) => groupWithLag(context, nameIn(params.groupId, query), caller),
 )
 
 /** Returns a group as its coordinator knows it, with its lag on each partition. Throws UNKNOWN_GROUP. */
 export async function groupWithLag(
-  context: LookoutContext,
+  context: MonitorContext,
   groupId: string,
   caller: Caller,
 ): Promise<GroupView> {
@@ -84,12 +84,12 @@ export async function groupWithLag(
 }
 
 async function lossesOf(
-  context: LookoutContext,
+  context: MonitorContext,
   group: GroupAnswer,
   positions: ReadonlyMap<string, Position>,
   caller: Caller,
 ): Promise<Loss[]> {
-  const { survey } = context.lookout
+  const { survey } = context.monitor
   const startOf = (place: TopicPartition): number | undefined => positions.get(nameOf(place))?.start
   const isPassed = group.offsets.some(one => one.offset < (startOf(one) ?? 0))
   // The starts were read after these offsets, and the group may have committed in between.
@@ -248,7 +248,7 @@ function nameOf({ topic, partition }: TopicPartition): string {
 
 function placeOf(to: string): Place {
   if (to === 'earliest' || to === 'latest') return to
-  const time = timeIn(to)
+  const time = parseTime(to)
   if (time === null)
     throw new DmqError('INVALID_REQUEST', `${to} is not a time; expected one as 2026-12-24T18:00:00Z`)
   return Math.max(0, time)

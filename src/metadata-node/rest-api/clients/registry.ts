@@ -6,7 +6,7 @@ import type { Route } from 'dmq-wire/rest/route'
 import { Answer } from '../../../shared/http/answer.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Call, Endpoint } from '../../../shared/rest/endpoint.ts'
-import type { LookoutContext } from '../context.ts'
+import type { MonitorContext } from '../context.ts'
 import { untilFenced } from '../topics/records.ts'
 
 /** More than a storage node waits for the leader of the registry, to read and then to write. */
@@ -17,13 +17,13 @@ const BROKERS_TRIED = 3
  * The schema registry at a metadata node, for those who reach only that: the console and the command line. A storage node does the
  * work for the same caller, and writes the audit log. The root belongs to the console here.
  */
-export const REGISTRY: readonly Endpoint<LookoutContext>[] = Object.values<Route>(routes)
+export const REGISTRY: readonly Endpoint<MonitorContext>[] = Object.values<Route>(routes)
   .filter(route => route.isOfRegistry && route !== routes.registryRoot)
   .map(route => ({ ...route, audit: 'none', handle: (context, call) => relay(route, context, call) }))
 
 async function relay(
   { method, path, isIdempotent }: Route,
-  context: LookoutContext,
+  context: MonitorContext,
   call: Call,
 ): Promise<Answer> {
   const {
@@ -53,7 +53,7 @@ async function relay(
   throw new DmqError('REGISTRY_UNAVAILABLE', `the schema registry cannot answer now: ${why}`)
 }
 
-/** The path is made anew: in a URL, dots and backslashes of the client's would lead to another route. */
+/** The path is made again: in a URL, dots and backslashes of the client's would lead to another route. */
 function targetOf(path: string, { params, url }: Call): string {
   const filled = path.replace(/:(\w+)/g, (_, name: string) => {
     const value = (params as Record<string, string>)[name]!

@@ -6,7 +6,7 @@ import type { ClusterRow } from '../../../shared/metadata/cluster-row.ts'
 import type { ConfigOwner } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
 import type { ChangeConfigsBody } from '../../../shared/protocol/rest/config-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -14,7 +14,7 @@ import { requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { seesOwnConfig } from '../../../shared/rest/rights/visible.ts'
 import type { Intent } from '../../controller/proposer.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
-import { needsOfSelection } from '../queues/subscription-plan.ts'
+import { permissionsForSelection } from '../queues/subscription-plan.ts'
 import { writeOf } from '../write.ts'
 
 export const handleListConfigs = metadataEndpoint(routes.listConfigs, async (context, { query, caller }) => {
@@ -29,8 +29,8 @@ export const handleChangeConfigs = metadataEndpoint(routes.changeConfigs, async 
   const { image } = context.metadata
   assertPossible(image.cluster, owner, config)
   if (owner?.kind === 'group') {
-    const topic = image.topic(scheduleNameOf(owner.name))?.config[QUEUE_TOPIC] || owner.name
-    requireAll(context.security.accessOf(call.caller), needsOfSelection(config, topic))
+    const topic = image.topic(queueLogNameOf(owner.name))?.config[QUEUE_TOPIC] || owner.name
+    requireAll(context.security.accessOf(call.caller), permissionsForSelection(config, topic))
   }
 
   const decide = (): Intent =>

@@ -7,7 +7,7 @@ import {
 } from '../../../shared/metadata/features.ts'
 import { groupsAwaitingMigration } from '../../../shared/metadata/old-queues.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { awaitFreshness, type Context, lookoutEndpoint, metadataEndpoint } from '../context.ts'
+import { awaitFreshness, type Context, metadataEndpoint, monitorEndpoint } from '../context.ts'
 import { previewOldQueues } from '../queues/old-queues.ts'
 import { writeOf } from '../write.ts'
 import { assertSupported } from './feature-support.ts'
@@ -20,7 +20,7 @@ export const handleDescribeFeatures = metadataEndpoint(
   },
 )
 
-export const handleUpdateFeatures = lookoutEndpoint(routes.updateFeatures, async (context, call) => {
+export const handleUpdateFeatures = monitorEndpoint(routes.updateFeatures, async (context, call) => {
   const { features: levels, validateOnly, migratesQueues, shareGroups = [] } = call.body
   const { proposer } = context.controller.duties
   const intent = { type: 'UpdateFeaturesCommand', levels } as const

@@ -7,7 +7,7 @@ import { EVENTS } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { pulseOf } from '../../../shared/protocol/rest/pulse.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Access } from '../../../shared/security/access.ts'
-import { type LookoutContext, lookoutEndpoint } from '../context.ts'
+import { type MonitorContext, monitorEndpoint } from '../context.ts'
 
 const STREAMS_MAX = 200
 /** An event comes at least this often, and after a change as soon as the shorter time has passed. */
@@ -17,7 +17,7 @@ const APART_MS = 200
 /** All streams send the same bytes. */
 const texts = new WeakMap<Overview, Buffer>()
 
-export const handleEvents = lookoutEndpoint(routes.events, (context, call) => {
+export const handleEvents = monitorEndpoint(routes.events, (context, call) => {
   call.setHeader('cache-control', 'no-store')
   // Proxies would collect the events.
   call.setHeader('x-accel-buffering', 'no')
@@ -26,15 +26,15 @@ export const handleEvents = lookoutEndpoint(routes.events, (context, call) => {
 })
 
 async function* pulses(
-  { lookout, clock }: LookoutContext,
+  { monitor, clock }: MonitorContext,
   access: Access,
   left: AbortSignal,
 ): AsyncGenerator<Buffer> {
   while (!left.aborted) {
     const changed = Promise.withResolvers<void>()
-    const forget = lookout.onChange(changed.resolve)
+    const forget = monitor.onChange(changed.resolve)
     try {
-      const overview = await lookout.overview()
+      const overview = await monitor.overview()
       yield access.sees(onCluster('DESCRIBE')) ? eventWith(overview) : eventOf(pulseOf(overview))
       await sleep(clock, APART_MS)
       await within(changed.promise, BEAT_MS - APART_MS, clock, undefined)

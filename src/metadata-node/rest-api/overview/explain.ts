@@ -15,7 +15,7 @@ import { lostTransaction } from '../../insight/explain/storage-findings.ts'
 import { heardAt } from '../../insight/overview/broker-view.ts'
 import { drainReport } from '../../insight/servers/drain-state.ts'
 import { groupWithLag } from '../clients/consumer-groups.ts'
-import { awaitFreshness, type Context, lookoutEndpoint, metadataEndpoint } from '../context.ts'
+import { awaitFreshness, type Context, metadataEndpoint, monitorEndpoint } from '../context.ts'
 import { findingsOfQueue } from '../queues/explain-queue.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 import { logsOf, lostTransactionsIn } from '../topics/logs.ts'
@@ -61,7 +61,7 @@ export const handleExplainPartition = metadataEndpoint(
   },
 )
 
-export const handleExplainGroup = lookoutEndpoint(
+export const handleExplainGroup = monitorEndpoint(
   routes.explainGroup,
   async (context, { params, query, caller }) => {
     const groupId = nameIn(params.groupId, query)

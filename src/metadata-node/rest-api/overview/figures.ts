@@ -9,13 +9,13 @@ import { NO_TROUBLE, troublesOf } from '../../insight/explain/troubles.ts'
 import type { Value } from '../../insight/figures/listing.ts'
 import { sortedPage } from '../../insight/figures/listing.ts'
 import type { GroupLag, Round } from '../../insight/figures/round.ts'
-import { lookoutEndpoint } from '../context.ts'
+import { monitorEndpoint } from '../context.ts'
 import { unknownTopic } from '../topics/texts.ts'
 
-export const handleTopicFigures = lookoutEndpoint(
+export const handleTopicFigures = monitorEndpoint(
   routes.topicFigures,
-  async ({ lookout, metadata, security, clock }, { query, caller }) => {
-    const round = await lookout.survey.fresh()
+  async ({ monitor, metadata, security, clock }, { query, caller }) => {
+    const round = await monitor.survey.fresh()
     const { image } = metadata
     const access = security.accessOf(caller)
     const { sort = 'name', name: only, internal = only !== undefined } = query
@@ -49,11 +49,11 @@ function rowOf(image: Image, round: Round, name: string): TopicFigures[] {
   ]
 }
 
-export const handleGroupFigures = lookoutEndpoint(
+export const handleGroupFigures = monitorEndpoint(
   routes.groupFigures,
-  async ({ lookout, security, clock }, { query, caller }) => {
-    const round = await lookout.survey.fresh()
-    const { trends } = lookout.survey
+  async ({ monitor, security, clock }, { query, caller }) => {
+    const round = await monitor.survey.fresh()
+    const { trends } = monitor.survey
     const access = security.accessOf(caller)
     const { sort = 'name', topic } = query
     const text = query.contains?.toLowerCase() ?? ''
@@ -84,9 +84,9 @@ export const handleGroupFigures = lookoutEndpoint(
   },
 )
 
-export const handleShowTrends = lookoutEndpoint(
+export const handleShowTrends = monitorEndpoint(
   routes.showTrends,
-  async ({ lookout: { survey }, metadata, security }, { query, caller }) => {
+  async ({ monitor: { survey }, metadata, security }, { query, caller }) => {
     const { range, ...of } = query
     const { topic, group, queue, broker } = of
     const trends = range === 'day' ? survey.trendsOfDay : survey.trends

@@ -1,11 +1,11 @@
-import { wholeMetadataNeeds } from 'dmq-wire/rest/needs'
+import { wholeMetadataPermissions } from 'dmq-wire/rest/needs'
 import { onCluster, onTopic } from 'dmq-wire/security/acl'
 import type { Access } from '../../../shared/security/access.ts'
 import type { HistoryEntry } from '../../history/entry.ts'
 
 /** True if the caller may see every topic and every config. */
 function seesAllConfigs(access: Access): boolean {
-  return wholeMetadataNeeds(access).every(need => access.sees(need))
+  return wholeMetadataPermissions(access).every(need => access.sees(need))
 }
 
 /** Returns a function that takes from an entry the configs, and the names of users, that the caller may not see. */

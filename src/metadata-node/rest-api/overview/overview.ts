@@ -1,11 +1,11 @@
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { lookoutEndpoint } from '../context.ts'
+import { monitorEndpoint } from '../context.ts'
 
-export const handleShowOverview = lookoutEndpoint(routes.showOverview, ({ lookout }) => lookout.overview())
+export const handleShowOverview = monitorEndpoint(routes.showOverview, ({ monitor }) => monitor.overview())
 
-export const handleExplainCluster = lookoutEndpoint(routes.explainCluster, async ({ lookout }) => {
-  await lookout.survey.fresh()
-  const { version, state, verdict, since, cluster, findings, servers } = await lookout.overview()
+export const handleExplainCluster = monitorEndpoint(routes.explainCluster, async ({ monitor }) => {
+  await monitor.survey.fresh()
+  const { version, state, verdict, since, cluster, findings, servers } = await monitor.overview()
   return {
     version,
     state,

@@ -5,9 +5,9 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { historyDiff } from '../../history/history-diff.ts'
 import { stepsSince } from '../../insight/replay.ts'
 import { askAll } from '../../node/storage-requests.ts'
-import { lookoutEndpoint } from '../context.ts'
+import { monitorEndpoint } from '../context.ts'
 
-export const handleShowDiff = lookoutEndpoint(
+export const handleShowDiff = monitorEndpoint(
   routes.showDiff,
   async ({ metadata: { history, image }, clock }, { query: { from, to } }) => {
     if (from > to || to > image.version)
@@ -19,10 +19,10 @@ export const handleShowDiff = lookoutEndpoint(
   },
 )
 
-export const handleShowSteps = lookoutEndpoint(routes.showSteps, async (context, { query }) => {
+export const handleShowSteps = monitorEndpoint(routes.showSteps, async (context, { query }) => {
   const { answers } = await askAll(context, requestOf(routes.versionTimes))
   const storage = answers.filter(answer => Array.isArray(answer?.versions))
-  const { nodeId, metadata, lookout } = context
-  const witnesses = { nodeId, history: metadata.history, elections: lookout.elections.all, storage }
+  const { nodeId, metadata, monitor } = context
+  const witnesses = { nodeId, history: metadata.history, elections: monitor.elections.all, storage }
   return { version: metadata.image.version, ...stepsSince(query.since, witnesses) }
 })

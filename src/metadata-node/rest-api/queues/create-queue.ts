@@ -2,7 +2,7 @@ import { commandLine } from 'dmq-wire/base/command-line'
 import { DmqError, ERRORS } from 'dmq-wire/base/errors'
 import type { CreatedQueue, OpenQueueBody } from 'dmq-wire/rest/queue-schemas'
 import { requestOf } from 'dmq-wire/rest/request'
-import { type Need, onGroup, onTopic } from 'dmq-wire/security/acl'
+import { onGroup, onTopic, type Permission } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import { Answer } from '../../../shared/http/answer.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
@@ -12,7 +12,7 @@ import { FROM, OF_BULLMQ, retryMsOf, shareRulesOf, WHERE } from '../../../shared
 import { hasSubscription, isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import { QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { needsOfTopicConfig } from '../../../shared/protocol/rest/topic-config-needs.ts'
+import { permissionsForTopicConfig } from '../../../shared/protocol/rest/topic-config-needs.ts'
 import { onJobs, onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import type { Access } from '../../../shared/security/access.ts'
 import type { Intent, Write } from '../../controller/proposer.ts'
@@ -22,7 +22,7 @@ import { type Context, metadataEndpoint } from '../context.ts'
 import { checkScheduleTarget } from '../topics/becomes-schedule.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
-import { needsOfSelection } from './subscription-plan.ts'
+import { permissionsForSelection } from './subscription-plan.ts'
 import { QUEUE_MS_MAX, queueOf, shareGroupFactsOf } from './views.ts'
 
 type Creation = { readonly plan: QueuePlan; readonly isNew: boolean }
@@ -178,10 +178,10 @@ function answerOf({ cluster }: Image, name: string, { plan, isNew }: Creation) {
 function needsOf(
   access: Access,
   { topic, letterTopic, scheduleTopic, groupConfig, newTopics, changedTopics }: QueuePlan,
-): Need[] {
+): Permission[] {
   return [
     onJobs(access, 'READ', topic),
-    ...needsOfSelection(groupConfig, topic),
+    ...permissionsForSelection(groupConfig, topic),
     ...(letterTopic === null ? [] : [onJobs(access, 'WRITE', letterTopic)]),
     ...newTopics
       .filter(({ topicName }) => topicName === scheduleTopic && topicName !== topic)
@@ -191,7 +191,7 @@ function needsOf(
     ...newTopics.map(({ topicName }) => onTopicOrCluster(access, 'CREATE', topicName)),
     ...[...newTopics, ...changedTopics]
       .filter(({ topicName }) => topicName === topic && topicName !== scheduleTopic)
-      .flatMap(({ config }) => needsOfTopicConfig(config)),
+      .flatMap(({ config }) => permissionsForTopicConfig(config)),
     ...changedTopics.map(({ topicName }) => onTopic('ALTER_CONFIGS', topicName)),
   ]
 }

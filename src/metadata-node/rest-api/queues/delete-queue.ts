@@ -7,8 +7,8 @@ import type { QueueRow, QueueView } from 'dmq-wire/rest/queue-view-schemas'
 import { requestOf } from 'dmq-wire/rest/request'
 import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
-import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { deadLetterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopicOrCluster, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -121,6 +121,6 @@ async function ownTopics(context: Context, name: string, all: readonly string[])
     )
   const others = answers.flatMap(({ queues }) => queues).filter(queue => queue.name !== name)
   const used = new Set(others.flatMap(topicsOf))
-  const named = [scheduleNameOf(name), name, `${letterPrefixOf(context.metadata.image)}${name}`]
+  const named = [queueLogNameOf(name), name, `${deadLetterPrefixOf(context.metadata.image)}${name}`]
   return all.filter(topic => named.includes(topic) && !used.has(topic))
 }

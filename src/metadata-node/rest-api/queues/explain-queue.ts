@@ -12,13 +12,13 @@ import { KEYS_TOLD, type KnownKeys, keyFindings } from '../../insight/explain/ex
 import { explainPartition } from '../../insight/explain/explain-partition.ts'
 import { explainQueue, LATE_MS, withOtherReaders } from '../../insight/explain/explain-queue.ts'
 import type { Finding } from '../../insight/explain/finding.ts'
-import type { Context, LookoutContext } from '../context.ts'
+import type { Context, MonitorContext } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 import { askAbout, queueOf } from './views.ts'
 
 /** Gathers what the explanation of a queue needs, as far as the caller may see it. */
 export async function findingsOfQueue(
-  context: LookoutContext,
+  context: MonitorContext,
   groupId: string,
   caller: Caller,
 ): Promise<Finding[]> {
@@ -43,7 +43,7 @@ export async function findingsOfQueue(
       : explainPartition(image, history, knownPartition(context, { topic, id })),
   )
   if (queue.settings === null) return findings
-  const { groups, queues } = await context.lookout.survey.fresh()
+  const { groups, queues } = await context.monitor.survey.fresh()
   const readers = [
     ...groups.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),
     ...queues.filter(({ topics }) => topics.includes(groupId)).map(({ name }) => name),

@@ -2,8 +2,8 @@
 
 import { commandLine } from 'dmq-wire/base/command-line'
 import { DmqError, nullIfRefused } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
-import type { Need } from 'dmq-wire/security/acl'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
+import type { Permission } from 'dmq-wire/security/acl'
 import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { USER } from 'dmq-wire/security/caller'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
@@ -19,7 +19,7 @@ import { MIGRATES } from '../../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { OldQueue } from '../../../shared/protocol/rest/feature-schemas.ts'
 import { authorize } from '../../../shared/security/authorizer.ts'
-import type { Context, LookoutContext } from '../context.ts'
+import type { Context, MonitorContext } from '../context.ts'
 import { create, inTurn } from './create-queue.ts'
 import { changeQueueConfig } from './group-config.ts'
 import { planQueue } from './queue-plan.ts'
@@ -83,7 +83,7 @@ async function migrate(context: Context, name: string): Promise<void> {
   const facts = await shareGroupFactsOf(context, name)
   // A restore may not have brought all of its state yet.
   const isCopied = facts.topics
-    .flatMap(topic => [topic, scheduleNameOf(topic)])
+    .flatMap(topic => [topic, queueLogNameOf(topic)])
     .some(topic => metadata.image.topic(topic)?.config[COPY_OF])
   if (
     isCopied ||
@@ -103,7 +103,7 @@ function hasCopies(image: Image): boolean {
 
 /** Resolves with what a raise of the level would do to each queue of an older release. `shareGroups`: those that the operator keeps as they are. */
 export async function previewOldQueues(
-  context: LookoutContext,
+  context: MonitorContext,
   shareGroups: readonly string[],
 ): Promise<OldQueue[]> {
   const { image } = context.metadata
@@ -115,7 +115,7 @@ export async function previewOldQueues(
       `${unknown} is to stay a share group, but this upgrade would not change it; expected one of: ${names.join(', ') || 'none'}`,
     )
   const isServed = whyBelowFloor(image.cluster) === null && names.length > 0
-  const { groups = [] } = isServed ? await context.lookout.survey.fresh() : {}
+  const { groups = [] } = isServed ? await context.monitor.survey.fresh() : {}
   const all: OldQueue[] = []
   await inParallel(names, AT_ONCE, async name => {
     const facts = isServed ? await shareGroupFactsOf(context, name).catch(nullIfRefused) : null
@@ -139,7 +139,7 @@ export async function previewOldQueues(
 
 /** Returns the commands that let users do in the log of a queue what they could do where its jobs have been. `topic` null: it is not known. */
 function missingGrantsOf({ security: { table } }: Context, queue: string, topic: string | null): string[] {
-  const log = scheduleNameOf(queue)
+  const log = queueLogNameOf(queue)
   // Those who log in with a certificate or a token are known only by their ACLs.
   const principals = new Set([
     ...table.users.keys().map(user => `${USER}${user}`),
@@ -147,13 +147,13 @@ function missingGrantsOf({ security: { table } }: Context, queue: string, topic:
   ])
   return [...principals].flatMap(principal => {
     const user = principal.startsWith(USER) ? principal.slice(USER.length) : principal
-    const may = (need: Need): boolean => authorize(table, { principal, address: '' }, need).isAllowed
+    const may = (need: Permission): boolean => authorize(table, { principal, address: '' }, need).isAllowed
     // A sender has needed nothing on the group.
     const isOfQueue = topic === queue || may(onGroup('DESCRIBE', queue))
     if (topic === null && !isOfQueue) return []
     const had = {
-      READ: topic === null || (isOfQueue && may(onTopic('READ', scheduleNameOf(topic)))),
-      WRITE: topic === null || [topic, scheduleNameOf(topic)].some(one => may(onTopic('WRITE', one))),
+      READ: topic === null || (isOfQueue && may(onTopic('READ', queueLogNameOf(topic)))),
+      WRITE: topic === null || [topic, queueLogNameOf(topic)].some(one => may(onTopic('WRITE', one))),
     }
     const lacking = (['READ', 'WRITE'] as const).filter(
       operation => had[operation] && !may(onTopic(operation, log)),

@@ -6,16 +6,16 @@ import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
 import type { LimitsBody } from 'dmq-wire/rest/queue-setting-schemas'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { configTexts } from '../../../shared/metadata/config-texts.ts'
-import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import { deadLetterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { isOldQueue } from '../../../shared/metadata/old-queues.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import { LIMIT_CONFIGS, LIMITS_PINNED } from '../../../shared/metadata/queue-limits.ts'
 import {
   BESIDE_JOB_BYTES,
-  scheduleNameOf,
+  queueLogConfig,
+  queueLogNameOf,
   scheduleTargetOf,
-  scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
 import {
   DIRECT,
@@ -37,7 +37,7 @@ import { checkSelection, checkTopicIsMeant, checkWithoutTopic, startOf } from '.
 
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
-const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 const ATTEMPTS = 'share.delivery.count.limit'
 const BACKOFF_MAX = 'share.release.backoff.max.ms'
@@ -71,18 +71,18 @@ export function planQueue(
 ): QueuePlan {
   const { name } = body
   checkKind(body, ofShareGroup)
-  const ownLog = image.topic(scheduleNameOf(name))
+  const ownLog = image.topic(queueLogNameOf(name))
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const isQueue = before[DIRECT] === 'true'
   const topics = !isQueue ? ofShareGroup : ownLog === undefined ? [] : [topicOfQueue(image, name)]
   const stored = topics[0] ?? (ownLog?.config[QUEUE_TOPIC] || name)
   // The log of a queue without a topic stands in for that, so its permissions guard the jobs.
-  const topic = body.topic === false ? scheduleNameOf(name) : (body.topic ?? stored)
-  const hasNoTopic = body.topic === false || (body.topic === undefined && stored === scheduleNameOf(name))
+  const topic = body.topic === false ? queueLogNameOf(name) : (body.topic ?? stored)
+  const hasNoTopic = body.topic === false || (body.topic === undefined && stored === queueLogNameOf(name))
   checkNames(name, hasNoTopic ? name : topic)
   if (hasNoTopic) checkWithoutTopic(image, body, topics)
   else checkTopic(image, name, topic, topics)
-  const prefix = letterPrefixOf(image)
+  const prefix = deadLetterPrefixOf(image)
   const takesOver = !isQueue && (topics.length > 0 || isOldQueue(before))
   const isFresh = !isQueue && !takesOver
   const isTopicOlder = isFresh && topic === name && image.topic(name) !== undefined && ownLog === undefined
@@ -119,13 +119,13 @@ export function planQueue(
       'TOPIC_ALREADY_EXISTS',
       `${ownLog.name} is left from a queue with another topic than ${topic}. Delete it, or choose another name`,
     )
-  const letterTopic = after[LETTER_TOPIC] || null
+  const letterTopic = after[DEAD_LETTER_TOPIC] || null
   // The prefix may have changed since an older release has created the queue.
-  const isStored = letterTopic === before[LETTER_TOPIC]
+  const isStored = letterTopic === before[DEAD_LETTER_TOPIC]
   if (letterTopic === topic || (!isStored && letterTopic?.startsWith(prefix) === false))
     throw new DmqError(
       'INVALID_CONFIG',
-      `${LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,
+      `${DEAD_LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,
     )
 
   checkSize(topic, body, 'partitions', known?.rows.length)
@@ -144,24 +144,24 @@ export function planQueue(
   const ofTopic = configOf(body.topicConfig ?? {}) as Config
   const given = withJobSize(ofTopic, body, known?.config)
   /** A job that the queue takes must also fit into its schedule and its dead letter. Neither limit is lowered: jobs may wait. */
-  const roomIn = (topicName: string, extraBytes: number): Config => {
+  const sizeConfigOf = (topicName: string, extraBytes: number): Config => {
     const other = image.topic(topicName)
     const asked = given[JOB_BYTES] ?? (other === undefined ? known?.config[JOB_BYTES] : undefined)
     const bytes = Math.min(2 ** 31 - 1, Number(asked) + extraBytes)
     return bytes > configNumber(other?.config ?? {}, JOB_BYTES) ? { [JOB_BYTES]: `${bytes}` } : {}
   }
   if (letterTopic !== null)
-    add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...roomIn(letterTopic, LETTER_EXTRA_BYTES) })
+    add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...sizeConfigOf(letterTopic, LETTER_EXTRA_BYTES) })
   const isFurther = topic !== name
   if (!hasNoTopic) add(topic, partitions, isFurther ? ofTopic : given)
-  const scheduleTopic = scheduleNameOf(name)
+  const scheduleTopic = queueLogNameOf(name)
   const schedule = image.topic(scheduleTopic)
   add(scheduleTopic, 1, {
     ...(schedule === undefined && {
-      ...scheduleTopicConfig(name),
+      ...queueLogConfig(name),
       ...(isFurther && { [QUEUE_TOPIC]: topic }),
     }),
-    ...roomIn(scheduleTopic, body.jobBytesMax === undefined ? 0 : BESIDE_JOB_BYTES.schedule),
+    ...sizeConfigOf(scheduleTopic, body.jobBytesMax === undefined ? 0 : BESIDE_JOB_BYTES.schedule),
   })
   if (schedule !== undefined && scheduleTargetOf(schedule) !== name)
     throw new DmqError(
@@ -256,7 +256,7 @@ function checkNames(name: string, topic: string): void {
 
 /** Senders and workers look for a queue in the topic of its name first, and a worker takes the jobs of only one topic. */
 function checkTopic(image: Image, name: string, topic: string, topics: readonly string[]): void {
-  if (topics.includes(scheduleNameOf(name)))
+  if (topics.includes(queueLogNameOf(name)))
     throw new DmqError(
       'INVALID_REQUEST',
       `the queue ${name} has no topic, and cannot get ${topic}. Leave the topic out, or choose another name`,
@@ -309,7 +309,7 @@ function usualConfig(name: string, prefix: string): Config {
     'share.isolation.level': 'read_committed',
     'share.release.backoff.mode': 'exponential',
     'errors.deadletterqueue.copy.record.enable': 'true',
-    [LETTER_TOPIC]: `${prefix}${name}`,
+    [DEAD_LETTER_TOPIC]: `${prefix}${name}`,
   }
 }
 

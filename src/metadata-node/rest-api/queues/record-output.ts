@@ -1,5 +1,5 @@
 import { isOutputOf, outputsWith } from '../../../shared/metadata/queue-outputs.ts'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { QUEUE_OUTPUTS } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { metadataEndpoint } from '../context.ts'
@@ -10,7 +10,7 @@ export const handleRecordOutput = metadataEndpoint(routes.recordOutput, async (c
   const { outputChanges, topics } = context.controller.duties
   const { name, topic } = call.body
   while (outputChanges.has(name)) await outputChanges.get(name)
-  const log = context.metadata.image.topic(scheduleNameOf(name))
+  const log = context.metadata.image.topic(queueLogNameOf(name))
   if (log === undefined || isOutputOf(log.config, topic)) return {}
   const config = { [QUEUE_OUTPUTS]: outputsWith(log.config, topic) }
   const change = topics

@@ -3,10 +3,10 @@
 import { BULLMQ_DELIVERIES } from 'dmq-wire/base/bullmq-names'
 import { commandLine } from 'dmq-wire/base/command-line'
 import { DmqError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { CreateQueueBody } from 'dmq-wire/rest/queue-schemas'
-import { type Need, onTopic } from 'dmq-wire/security/acl'
-import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
+import { onTopic, type Permission } from 'dmq-wire/security/acl'
+import { PAST_TIMES, parsePastTime } from '../../../shared/base/past-time.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { KEY_BY, WHERE } from '../../../shared/metadata/share-config.ts'
 import type { Start } from '../../../shared/metadata/subscriptions.ts'
@@ -14,7 +14,7 @@ import { pathIn, pathsIn } from '../../../shared/where/where.ts'
 
 export function startOf({ from = 'earliest' }: CreateQueueBody, now: number): Start {
   if (typeof from !== 'string' || from === 'earliest' || from === 'latest') return from
-  const time = pastTimeIn(from, now)
+  const time = parsePastTime(from, now)
   if (time !== null && time <= now) return { time }
   throw new DmqError(
     'INVALID_REQUEST',
@@ -31,7 +31,7 @@ export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTop
   // The library of 0.8 does not say that it is BullMQ's, but only it asks for these two.
   const isBullmq = body.isBullmq ?? (track === true && attempts === BULLMQ_DELIVERIES)
   if (!isBullmq || topic !== undefined || image.topic(name) === undefined) return
-  if ([scheduleNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
+  if ([queueLogNameOf(name), letterTopic].every(part => image.topic(part) !== undefined)) return
   const command = commandLine('queue create', [name], { '--attempts': BULLMQ_DELIVERIES })
   throw new DmqError(
     'TOPIC_ALREADY_EXISTS',
@@ -42,7 +42,7 @@ export function checkTopicIsMeant(image: Image, body: CreateQueueBody, letterTop
 /** `topics`: those that the queue has already. */
 export function checkWithoutTopic(image: Image, body: CreateQueueBody, topics: readonly string[]): void {
   const { name } = body
-  if (topics.length > 0 && !topics.includes(scheduleNameOf(name)))
+  if (topics.length > 0 && !topics.includes(queueLogNameOf(name)))
     throw new DmqError(
       'INVALID_REQUEST',
       `topic is false, but the queue ${name} takes its jobs from ${topics.join(', ')}. Leave the topic out, or choose another name`,
@@ -72,6 +72,9 @@ export function checkSelection(config: Readonly<Record<string, string>>): void {
 }
 
 /** The counts of a queue would tell, one filter after the other, what its events have. So ALTER on the cluster does not stand in. */
-export function needsOfSelection(changes: Readonly<Record<string, string | null>>, topic: string): Need[] {
+export function permissionsForSelection(
+  changes: Readonly<Record<string, string | null>>,
+  topic: string,
+): Permission[] {
   return changes[WHERE] || changes[KEY_BY] ? [onTopic('READ', topic)] : []
 }

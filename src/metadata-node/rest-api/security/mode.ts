@@ -1,5 +1,5 @@
 import { DmqError, remedied } from 'dmq-wire/base/errors'
-import { needText } from 'dmq-wire/security/acl'
+import { permissionText } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import { userNameOf } from 'dmq-wire/security/caller'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -96,7 +96,7 @@ function refuseCuttingOff(context: Context, reports: readonly Reported[], steps:
           `${principal} from ${address} at ${listener} (no ${lacks === 'tls' ? 'TLS' : 'login'})`,
       ),
     ...(steps.rights
-      ? suggestionsFrom(context, reports).map(acl => `${acl.principal} (no right to ${needText(acl)})`)
+      ? suggestionsFrom(context, reports).map(acl => `${acl.principal} (no right to ${permissionText(acl)})`)
       : []),
   ]
   if (cutOff.length === 0) return

@@ -1,4 +1,11 @@
-import { type Need, OPERATIONS, type Operation, onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
+import {
+  OPERATIONS,
+  type Operation,
+  onCluster,
+  onGroup,
+  onTopic,
+  type Permission,
+} from 'dmq-wire/security/acl'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { allowsSomeTopic } from '../../../shared/security/authorizer.ts'
 import { metadataEndpoint } from '../context.ts'
@@ -9,7 +16,7 @@ export const handleDescribeRights = metadataEndpoint(
   routes.describeRights,
   ({ security }, { caller, query: { topic, group } }) => {
     const access = security.accessOf(caller)
-    const allowed = (needs: readonly Need[]): string[] =>
+    const allowed = (needs: readonly Permission[]): string[] =>
       needs.filter(need => access.sees(need)).map(({ operation }) => operation)
     return {
       principal: caller.principal,

@@ -16,7 +16,7 @@ import { writeOf } from '../write.ts'
 /** More commands at once would hold up the controller's heartbeats. */
 const USERS_A_TURN = 100
 
-/** Verifiers are kept from strangers in every mode, also while rights are not enforced. */
+/** Verifiers are kept from unauthenticated clients in every mode, also while rights are not enforced. */
 function requireAdministrator({ security }: Context, caller: Caller): void {
   requirePrivate(caller)
   const need = onCluster('ADMINISTER')

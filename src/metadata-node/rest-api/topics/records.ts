@@ -10,7 +10,7 @@ import type { HttpRequest, OpenAnswer } from '../../../shared/io/http-client.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { Call, Endpoint } from '../../../shared/rest/endpoint.ts'
-import type { LookoutContext } from '../context.ts'
+import type { MonitorContext } from '../context.ts'
 import { unknownTopic } from './texts.ts'
 
 /** A write waits for all replicas, and a reader gets a sign of life every few seconds. */
@@ -19,13 +19,13 @@ const STREAMS_MAX = 64
 const BROKERS_TRIED = 3
 
 /** The records of a topic at a metadata node, for those who reach only that, as a browser does. A storage node does the work, for the same caller. */
-export const RECORDS: readonly Endpoint<LookoutContext>[] = [
+export const RECORDS: readonly Endpoint<MonitorContext>[] = [
   routes.relayedReadRecords,
   routes.relayedWriteRecords,
   routes.relayedDeleteRecords,
 ].map(route => ({ ...route, handle: relay }))
 
-async function relay(context: LookoutContext, call: Call): Promise<Answer | ByteParts> {
+async function relay(context: MonitorContext, call: Call): Promise<Answer | ByteParts> {
   const isRead = call.method === 'GET' || call.method === 'HEAD'
   const [first, ...others] = brokersFor(context, topicOf(call))
   let answer = await askBroker(context, first!, call)
@@ -54,7 +54,7 @@ function topicOf({ params }: Call): string {
 }
 
 /** Any storage node reads all partitions. The leader of one has the least to fetch. */
-function brokersFor({ metadata: { image } }: LookoutContext, name: string): Broker[] {
+function brokersFor({ metadata: { image } }: MonitorContext, name: string): Broker[] {
   const topic = image.topic(name)
   if (topic === undefined) throw unknownTopic(name)
   const leaders = topic.rows.values().map(row => image.partition(row).leader)
@@ -71,7 +71,7 @@ function brokersFor({ metadata: { image } }: LookoutContext, name: string): Brok
 }
 
 function askBroker(
-  context: LookoutContext,
+  context: MonitorContext,
   { brokerId, host, port }: Broker,
   call: Call,
 ): Promise<OpenAnswer> {
@@ -90,12 +90,12 @@ function askBroker(
 
 /** Returns a signal that is aborted when the client has left or the broker is fenced: one that hangs closes no connection. */
 export function untilFenced(
-  { metadata, lookout }: LookoutContext,
+  { metadata, monitor }: MonitorContext,
   brokerId: number,
   left: AbortSignal,
 ): AbortSignal {
   const fenced = new AbortController()
-  const forget = lookout.onChange(() => {
+  const forget = monitor.onChange(() => {
     if ((metadata.image.broker(brokerId)?.status ?? 'OFFLINE') === 'OFFLINE') fenced.abort()
   })
   if (left.aborted) forget()

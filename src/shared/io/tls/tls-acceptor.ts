@@ -21,8 +21,8 @@ export type TlsAcceptorOptions = {
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** True: a connection that does not begin with TLS is handed on as it is. */
   readonly takesPlain: boolean
-  /** True while the server has room for another connection, counting those in their handshakes. Otherwise the oldest of those is closed for it. */
-  readonly hasRoom: () => boolean
+  /** True while the server has space for another connection, counting those in their handshakes. Otherwise the oldest of those is closed for it. */
+  readonly hasCapacity: () => boolean
   readonly onClosing: OnClosing
   /** Multiplies the time for a handshake. */
   readonly timeoutFactor?: number | undefined
@@ -56,7 +56,7 @@ export class TlsAcceptor {
 
   take(socket: Socket): void {
     const key = keyOf(socket)
-    if (this.#unfinished.size >= UNFINISHED_MIN && !this.#options.hasRoom()) this.#closeOldest()
+    if (this.#unfinished.size >= UNFINISHED_MIN && !this.#options.hasCapacity()) this.#closeOldest()
     this.#forget(key)?.destroy()
     const late = (): void =>
       this.#refuse(

@@ -18,7 +18,7 @@ export type TlsChoice = { readonly tlsVersions: string | null; readonly cipherSu
 
 /** `isForNodes`: other nodes connect to the port as well, always with TLS 1.3. Throws {@link FatalError}. */
 export function tlsPolicy({ tlsVersions, cipherSuites }: TlsChoice, isForNodes: boolean): TlsPolicy {
-  const enabled = versionsIn(tlsVersions)
+  const enabled = parseVersions(tlsVersions)
   const given = namesIn(cipherSuites).map(openSslName)
   const suites = given.length === 0 ? [...SUITES_OF_1_3, ...SUITES_OF_1_2] : given
   const usable = suites.filter(suite => enabled.includes(versionOf(suite)))
@@ -32,7 +32,7 @@ export function tlsPolicy({ tlsVersions, cipherSuites }: TlsChoice, isForNodes: 
   return { minVersion: versions[0], maxVersion: versions.at(-1), ciphers: usable.join(':'), dhparam: 'auto' }
 }
 
-function versionsIn(text: string | null): readonly string[] {
+function parseVersions(text: string | null): readonly string[] {
   const given = namesIn(text)
   if (given.length === 0) return VERSIONS
   const enabled = VERSIONS.filter(version => given.includes(version))

@@ -58,7 +58,7 @@ export type AlterReplicasCommand = {
 
 export type ReplicasChange = NamedPartition & {
   readonly replicas: readonly number[] | null
-  /** Partition epoch that the change was decided on. If the partition has changed since, the change must be decided anew. */
+  /** Partition epoch that the change was decided on. If the partition has changed since, the change must be decided again. */
   readonly partitionEpoch?: number
 }
 

@@ -50,7 +50,7 @@ export function decide({ security }: Image, command: ChangeRevocationsCommand): 
   return { changes: rows.length === 0 ? [] : [{ kind: 'securityChanged', rows }] }
 }
 
-/** Returns the rows that add these revocations, and that forget the oldest deleted names to make room for them. */
+/** Returns the rows that add these revocations, and that forget the oldest deleted names to make space for them. */
 export function rowsToAdd({ revocations }: SecurityTable, added: readonly Revocation[]): SecurityChange[] {
   const surplus = Math.max(0, revocations.size + added.length - REVOCATIONS_MAX)
   const forgotten = revocations

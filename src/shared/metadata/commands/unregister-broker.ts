@@ -22,13 +22,13 @@ export function decide(image: Image, { brokerId, force }: UnregisterBrokerComman
   const broker = image.broker(brokerId)
   if (broker === undefined) return unknownBroker(brokerId)
   const rows = image.rowsWithReplicaOn(brokerId).concat(rowsThatWaitFor(image, brokerId))
-  if (rows.length > 0 && !(force && broker.status === 'OFFLINE')) return holdsReplicas(image, broker, rows)
+  if (rows.length > 0 && !(force && broker.status === 'OFFLINE')) return hostsReplicas(image, broker, rows)
   const changed = brokerRemoved(image, brokerId, moment)
   const topics = replicationFactors(image, changed, moment)
   return { changes: [...changed, ...topics, { kind: 'brokerRemoved', brokerId }] }
 }
 
-function holdsReplicas(image: Image, { brokerId, status }: Broker, rows: readonly number[]): Decision {
+function hostsReplicas(image: Image, { brokerId, status }: Broker, rows: readonly number[]): Decision {
   const held = new RowSet(rows)
   const named = firstByName(image, held)
   const waits = [...image.moves.waiting].some(([row]) => held.has(row)) ? ', or is to get,' : ''

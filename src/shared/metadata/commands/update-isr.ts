@@ -22,7 +22,7 @@ export type UpdateISRCommand = {
   readonly changes: readonly (IsrChange | IsrRemoval)[]
 }
 
-/** A new ISR. The epochs are those of the topic with that id: a topic that is created again under the name begins them anew. */
+/** A new ISR. The epochs are those of the topic with that id: a topic that is created again under the name begins them again. */
 export type IsrChange = NamedPartition & {
   readonly leaderEpoch: number
   readonly partitionEpoch: number
@@ -102,9 +102,9 @@ function isrFault(image: Image, { replicas, leader }: Partition, change: IsrChan
 
   if (leader === null || !members.includes(leader)) return wrong(`it must hold the leader ${leader}`)
   if (new Set(members).size !== members.length) return wrong('a broker is named twice')
-  const stranger = members.find(brokerId => !replicas.includes(brokerId))
-  if (stranger !== undefined)
-    return wrong(`broker ${stranger} holds no replica; replicas are ${replicas.join(', ')}`)
+  const outsider = members.find(brokerId => !replicas.includes(brokerId))
+  if (outsider !== undefined)
+    return wrong(`broker ${outsider} holds no replica; replicas are ${replicas.join(', ')}`)
 
   for (const { brokerId, brokerEpoch } of change.newIsr) {
     const broker = image.broker(brokerId)

@@ -5,7 +5,7 @@ import type { TopicColumns } from './topic-numbers.ts'
 
 /**
  * Hashes rows where they lie, without objects. Ids and lists are hashed once, not with every row. The fixed fields of a row
- * come first, then those that change: so a row that changes hashes only the latter anew.
+ * come first, then those that change: so a row that changes hashes only the latter again.
  */
 export class RowHashes {
   readonly #topics: TopicColumns

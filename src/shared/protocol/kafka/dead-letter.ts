@@ -1,5 +1,5 @@
 /** The headers of a dead letter. All are text. The first six are Kafka's (KIP-1191). */
-export const LETTER_HEADERS = {
+export const DEAD_LETTER_HEADERS = {
   topic: '__dlq.errors.topic',
   partition: '__dlq.errors.partition',
   offset: '__dlq.errors.offset',
@@ -15,8 +15,8 @@ export const LETTER_HEADERS = {
   omitted: 'dmq-dlq-omitted',
 } as const
 
-const NAMES: ReadonlySet<string> = new Set(Object.values(LETTER_HEADERS))
+const NAMES: ReadonlySet<string> = new Set(Object.values(DEAD_LETTER_HEADERS))
 
-export function isLetterHeader({ name }: { readonly name: string }): boolean {
+export function isDeadLetterHeader({ name }: { readonly name: string }): boolean {
   return NAMES.has(name)
 }

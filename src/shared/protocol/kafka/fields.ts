@@ -233,7 +233,7 @@ export function list<T>(item: Field<T>): Field<readonly T[]> {
       read(reader) {
         const count = notNull(reader.count(readLength(reader, shape, reader => reader.i32())), shape)
         if (count === null) return null as unknown as T[]
-        // An array that grows gets room for 17 items, and most lists have one.
+        // An array that grows gets space for 17 items, and most lists have one.
         const items = new Array<T>(count)
         for (let i = 0; i < count; i++) items[i] = read(reader)
         return items

@@ -18,7 +18,7 @@ export const loadShare = binaryMessage({
 
 /**
  * A leader stores changes, for groups of one partition of `__consumer_offsets`. Each raises the version of its state by one,
- * and is refused if that state has another version. `roomForJobs`: how many more unfinished jobs the group of each write may have.
+ * and is refused if that state has another version. `spaceForJobs`: how many more unfinished jobs the group of each write may have.
  * Release 0.4 has only `isFull`, for all groups.
  */
 export const writeShares = binaryMessage({
@@ -30,7 +30,7 @@ export const writeShares = binaryMessage({
     errorCode: i16,
     areTaken: list(bool),
     isFull: bool,
-    roomForJobs: list(i32).tagged(0, 0).omissible(),
+    spaceForJobs: list(i32).tagged(0, 0).omissible(),
   },
 })
 

@@ -1,6 +1,6 @@
 import { Id, Nullable, Text, Time } from 'dmq-wire/rest/fields'
 import { type Static, Type } from 'typebox'
-import { STRANGERS_MAX } from '../../base/strangers.ts'
+import { FOREIGN_NODES_MAX } from '../../base/foreign-nodes.ts'
 
 export const MetadataProcess = Type.Object({
   id: Id,
@@ -15,7 +15,7 @@ export const MetadataProcesses = Type.Object({
 })
 export type MetadataProcesses = Static<typeof MetadataProcesses>
 
-export const StrangerSchema = Type.Object({
+export const ForeignNodeSchema = Type.Object({
   kind: Type.Union([Type.Literal('metadata'), Type.Literal('storage')]),
   id: Id,
   url: Nullable(Text(300)),
@@ -24,8 +24,8 @@ export const StrangerSchema = Type.Object({
   since: Time,
 })
 
-export const StrangerList = Type.Array(StrangerSchema, {
-  maxItems: STRANGERS_MAX,
+export const ForeignNodeList = Type.Array(ForeignNodeSchema, {
+  maxItems: FOREIGN_NODES_MAX,
   description:
     'processes with the cluster key that were refused in the last five minutes, such as copies of nodes',
 })

@@ -3,7 +3,7 @@ import { closed, described, Id, Nullable, Text, Time, Version } from 'dmq-wire/r
 import { NameQuery } from 'dmq-wire/rest/named-path'
 import Type, { type Static } from 'typebox'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
-import { StrangerList } from './node-schemas.ts'
+import { ForeignNodeList } from './node-schemas.ts'
 import { ClusterSummarySchema } from './schemas.ts'
 import { Servers } from './server-schemas.ts'
 
@@ -84,7 +84,7 @@ export const QuorumOverview = Type.Object({
       description: 'metadata nodes that ask to join the quorum',
     }),
   ),
-  refusals: Type.Optional(Type.Array(Type.Object({ nodeId: Id, strangers: StrangerList }))),
+  refusals: Type.Optional(Type.Array(Type.Object({ nodeId: Id, strangers: ForeignNodeList }))),
 })
 export type QuorumOverview = Static<typeof QuorumOverview>
 

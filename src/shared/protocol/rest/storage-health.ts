@@ -1,6 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { Check } from 'typebox/value'
-import { StrangerList } from './node-schemas.ts'
+import { ForeignNodeList } from './node-schemas.ts'
 
 /** Partitions and topics that a report names, at most. */
 export const NAMED_IN_HEALTH = 5
@@ -38,7 +38,7 @@ const StorageHealth = Type.Object({
   ),
   /** Set from 30 days before a certificate of the node expires: that time. */
   certificateExpiresAt: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 48 })),
-  strangers: Type.Optional(StrangerList),
+  strangers: Type.Optional(ForeignNodeList),
   /** `inBucket`: those of `partitions` whose records the bucket has lost. */
   damaged: Type.Optional(
     Type.Object({

@@ -1,5 +1,5 @@
 import type { Grants } from 'dmq-wire/rest/needs'
-import { type Need, type Operation, onCluster, onTopic } from 'dmq-wire/security/acl'
+import { type Operation, onCluster, onTopic, type Permission } from 'dmq-wire/security/acl'
 
 const OF_A_TOPIC = /^(.+)-(?:key|value)$/s
 
@@ -14,20 +14,20 @@ export function isDefaultContext(given: string): boolean {
 }
 
 /** Returns the right to change the config or the mode of a subject, or of the default context. */
-export function settingsRight(given: string): Need {
-  return isDefaultContext(given) ? onCluster('ALTER_CONFIGS') : subjectRight('ALTER_CONFIGS', given)
+export function settingsPermission(given: string): Permission {
+  return isDefaultContext(given) ? onCluster('ALTER_CONFIGS') : subjectPermission('ALTER_CONFIGS', given)
 }
 
 /** `orders-key` and `orders-value` follow the rights on the topic `orders`, and other subjects those on a topic of their name. */
-export function subjectRight(operation: Operation, given: string): Need {
+export function subjectPermission(operation: Operation, given: string): Permission {
   const subject = plainSubject(given)
   return onTopic(operation, OF_A_TOPIC.exec(subject)?.[1] ?? subject)
 }
 
-export function readingRight(subject: string): Need {
-  return subjectRight('DESCRIBE', subject)
+export function readPermission(subject: string): Permission {
+  return subjectPermission('DESCRIBE', subject)
 }
 
 export function seesSubject(access: Grants, subject: string): boolean {
-  return access.sees(readingRight(subject))
+  return access.sees(readPermission(subject))
 }

@@ -1,7 +1,7 @@
 import { closed, Id, Nullable, open, Text, Time, Version } from 'dmq-wire/rest/fields'
 import { read, wait } from 'dmq-wire/rest/queries'
 import { type Static, Type } from 'typebox'
-import { StrangerList } from './node-schemas.ts'
+import { ForeignNodeList } from './node-schemas.ts'
 
 /** Bodies of synchronisation: requests to nodes, their reports, and the answers. */
 export const SyncQuery = Type.Object(
@@ -45,7 +45,7 @@ export const ServiceHeartbeatBody = Type.Object(
     stateHash: Type.Optional(Text(64)),
     brokerEpoch: Type.Optional(Version),
     timestamp: Type.Optional(Time),
-    strangers: Type.Optional(StrangerList),
+    strangers: Type.Optional(ForeignNodeList),
   },
   open,
 )

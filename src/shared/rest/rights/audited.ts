@@ -3,7 +3,7 @@ import { type ChangedResource, detailOf } from '../../security/audit-event.ts'
 import type { Security } from '../../security/security.ts'
 import type { Call, Endpoint } from '../endpoint.ts'
 import { listedIn, subjectOf } from './changed-resources.ts'
-import { asksForRights, needsOf } from './judge.ts'
+import { asksForPermissions, needsOf } from './judge.ts'
 
 /** The request has not reached anybody who could carry it out, and its client tries the next node. */
 const UNTRIED = ['NOT_CONTROLLER', 'NO_CONTROLLER']
@@ -25,7 +25,7 @@ export function audited(
   }
   // Where no right is left to ask for, the caller has a wider one, or changes what is its own.
   const onlyDescribes = needs.length > 0 && needs.every(({ operation }) => operation.startsWith('DESCRIBE'))
-  const isQuery = endpoint.audit === undefined && (!asksForRights(endpoint.needs) || onlyDescribes)
+  const isQuery = endpoint.audit === undefined && (!asksForPermissions(endpoint.needs) || onlyDescribes)
   if (isQuery || call.method === 'HEAD') return run(call)
 
   const { caller, operation: action, query, body } = call

@@ -5,23 +5,23 @@ import type { Needs } from 'dmq-wire/rest/needs'
 import type { Caller, NodeKind, NodeName, Origin } from 'dmq-wire/security/caller'
 import { anonymousAt, isPrivate, nodeAt, nodeText, plainAddress, REST } from 'dmq-wire/security/caller'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Sender } from '../../base/strangers.ts'
+import type { Sender } from '../../base/foreign-nodes.ts'
 import { bodyOf, problemOf } from '../../http/problem.ts'
 import type { OnClosing } from '../../io/closing.ts'
 import { isEncrypted, peerOf } from '../../io/tls/peer.ts'
 import { refuse } from '../../io/upgrade-refusal.ts'
 import { namesNode, nodeUri } from '../../security/certificate-names.ts'
 import { isOpen } from '../../security/mode.ts'
-import { CLAIM_HEADER, claimIn, senderOf } from '../../security/node-claim.ts'
+import { CLAIM_HEADER, parseClaim, senderOf } from '../../security/node-claim.ts'
 import { LoginBusy, LoginRefused } from '../../security/scram.ts'
 import type { Security } from '../../security/security.ts'
 import type { SecurityTable } from '../../security/security-table.ts'
-import { tokenIn, tokenOf } from '../../security/tokens.ts'
+import { parseToken, tokenOf } from '../../security/tokens.ts'
 import { behindProxies } from '../../security/trusted-proxies.ts'
 import { USER_NAME_MAX } from '../../security/user.ts'
 import { loginNeeded, requirePrivate } from './judge.ts'
 import type { Guard } from './key-proof.ts'
-import { cookieIn } from './login-cookie.ts'
+import { readCookie } from './login-cookie.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -89,8 +89,9 @@ export function identifyCallers(app: FastifyInstance, parts: CallersParts): void
 /** Resolves with the client that asks for a stream of calls. Throws what a request with its login would be refused with. */
 export async function callerOfStream(raw: IncomingMessage, parts: CallersParts): Promise<Caller> {
   const { security } = parts
-  const stranger = anonymousAt(originOf(raw, security))
-  const caller = security.lackOf(stranger) === 'tls' ? stranger : await clientOf(raw, stranger, parts)
+  const unauthenticated = anonymousAt(originOf(raw, security))
+  const caller =
+    security.lackOf(unauthenticated) === 'tls' ? unauthenticated : await clientOf(raw, unauthenticated, parts)
   const lack = security.lackOf(caller)
   if (lack !== null) throw lack === 'tls' ? tlsNeeded() : loginNeeded()
   return caller
@@ -120,18 +121,18 @@ function callerOf(request: FastifyRequest, parts: CallersParts): Caller | Promis
   const { security } = parts
   const { raw, headers } = request
   const origin = originOf(raw, security)
-  const stranger = anonymousAt(origin)
-  if (security.lackOf(stranger) === 'tls') return stranger
+  const unauthenticated = anonymousAt(origin)
+  if (security.lackOf(unauthenticated) === 'tls') return unauthenticated
 
   const claim = headers[CLAIM_HEADER]
   return typeof claim === 'string'
     ? ofNode(claim, request, origin, parts)
-    : clientOf(raw, stranger, parts, origin)
+    : clientOf(raw, unauthenticated, parts, origin)
 }
 
 function clientOf(
   raw: IncomingMessage,
-  stranger: Caller,
+  unauthenticated: Caller,
   parts: CallersParts,
   origin = originOf(raw, parts.security),
 ): Caller | Promise<Caller> {
@@ -143,27 +144,27 @@ function clientOf(
     security.table.users.size > 0 ||
     (/^bearer$/i.test(scheme ?? '') && security.authenticator.takesBearers && !isOpen(security.mode))
   if (scheme !== undefined && hasLogins) {
-    requirePrivate(stranger)
+    requirePrivate(unauthenticated)
     return scheme.toLowerCase() === 'basic'
       ? byPassword(credentials!, origin, parts)
       : byToken(credentials!, origin, parts)
   }
 
-  const cookie = headers.cookie && parts.cookieName && cookieIn(headers.cookie, parts.cookieName())
+  const cookie = headers.cookie && parts.cookieName && readCookie(headers.cookie, parts.cookieName())
   // A browser goes on sending a cookie whose login is over. That is no attempt to get in.
-  if (cookie && isPrivate(stranger))
+  if (cookie && isPrivate(unauthenticated))
     return holderOf(cookie, origin, parts).catch(error => {
       if (!(error instanceof LoginRefused)) throw error
-      return byCertificate(raw, stranger, security)
+      return byCertificate(raw, unauthenticated, security)
     })
-  return byCertificate(raw, stranger, security)
+  return byCertificate(raw, unauthenticated, security)
 }
 
-function byCertificate(raw: IncomingMessage, stranger: Caller, security: Security): Caller {
+function byCertificate(raw: IncomingMessage, unauthenticated: Caller, security: Security): Caller {
   const origin = originOf(raw, security)
   const peer = peerOf(raw.socket)
   const caller = peer && security.byCertificate(origin, peer)
-  if (caller === null) return stranger
+  if (caller === null) return unauthenticated
   security.audit.loggedIn(caller)
   return caller
 }
@@ -180,7 +181,7 @@ function ofNode(
     security.audit.loginFailed(origin, 'node', null, cause)
     return new DmqError('UNAUTHENTICATED', `the node is refused: ${cause}`)
   }
-  const claim = claimIn(header, request.method!, request.url!, key)
+  const claim = parseClaim(header, request.method!, request.url!, key)
   // As an outsider it would get users without their verifiers, and would refuse all their logins.
   if (claim === null && isOpen(security.mode) && security.table.users.size === 0) return anonymousAt(origin)
   if (claim === null) throw refused('it has another cluster key')
@@ -290,7 +291,7 @@ function basicParts(
 
 /** Returns the caller that a token of ours stands for. Throws {@link LoginRefused}. */
 async function holderOf(text: string, origin: Origin, { security, reached }: CallersParts): Promise<Caller> {
-  const given = tokenIn(text)
+  const given = parseToken(text)
   if (given !== null) await reached(given.version, TOKEN_WAIT_MS)
   const token = given && tokenOf(security.table.users.get(given.name), given)
   if (token === null) throw new LoginRefused('the token is wrong, or not good any more')
@@ -301,7 +302,7 @@ async function byToken(text: string, origin: Origin, parts: CallersParts): Promi
   const { authenticator, audit } = parts.security
   const isOfIssuer = authenticator.takesBearers && !text.startsWith('dmq.')
   const caller = await attempt(
-    { origin, mechanism: isOfIssuer ? 'issuer' : 'token', name: tokenIn(text)?.name ?? null },
+    { origin, mechanism: isOfIssuer ? 'issuer' : 'token', name: parseToken(text)?.name ?? null },
     parts,
     () => (isOfIssuer ? authenticator.byBearer(origin, 'issuer', text) : holderOf(text, origin, parts)),
     () =>

@@ -1,7 +1,7 @@
 // What a request says that it changes, for the audit log. What only its handler finds out comes by `Call.alsoChanges`.
 
 import type { BodyOf, Route } from 'dmq-wire/rest/route'
-import type { Need, ResourceType } from 'dmq-wire/security/acl'
+import type { Permission, ResourceType } from 'dmq-wire/security/acl'
 import * as routes from '../../protocol/rest/routes.ts'
 import { type ChangedResource, resourceOf } from '../../security/audit-event.ts'
 import type { Call } from '../endpoint.ts'
@@ -10,7 +10,7 @@ import type { Call } from '../endpoint.ts'
 export function subjectOf(
   { params, operation }: Call,
   asked: object,
-  needs: readonly Need[],
+  needs: readonly Permission[],
 ): ChangedResource {
   const named = needs.find(({ resourceType }) => resourceType !== 'CLUSTER')
   if (named !== undefined) return resourceOf(named)

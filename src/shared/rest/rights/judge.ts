@@ -2,9 +2,9 @@ import type { ErrorCode } from 'dmq-wire/base/errors'
 import { DmqError, remedied } from 'dmq-wire/base/errors'
 import type { Needs, Unchecked } from 'dmq-wire/rest/needs'
 import type { Route } from 'dmq-wire/rest/route'
-import { lackingRightText } from 'dmq-wire/rest/texts/lacking-right'
-import type { Need, ResourceType } from 'dmq-wire/security/acl'
-import { needText } from 'dmq-wire/security/acl'
+import { missingPermissionText } from 'dmq-wire/rest/texts/missing-permission'
+import type { Permission, ResourceType } from 'dmq-wire/security/acl'
+import { permissionText } from 'dmq-wire/security/acl'
 import type { Caller, NodeKind } from 'dmq-wire/security/caller'
 import { isAnonymous, isPrivate, nodeText, userNameOf } from 'dmq-wire/security/caller'
 import { INTERNAL_TOPICS } from '../../metadata/internal-topics.ts'
@@ -32,7 +32,7 @@ const SENDERS: Readonly<Record<NodeKind, readonly string[]>> = {
 export function judge(security: Security, route: Route, request: Request): void {
   const { needs } = route
   if (typeof needs === 'string') return
-  if ('rights' in needs) requireRights(security, route, request, needs.holdsIfOpen === true)
+  if ('rights' in needs) requirePermissions(security, route, request, needs.holdsIfOpen === true)
   else if (!isOpen(security.mode)) requireNode(security, needs.nodes, request)
 }
 
@@ -44,7 +44,7 @@ export function judgeProof(guard: Guard, { needs }: Route, call: Call): void {
   if (!hasShownRights) requireProof(call, guard)
 }
 
-function requireRights(security: Security, route: Route, request: Request, holdsIfOpen: boolean): void {
+function requirePermissions(security: Security, route: Route, request: Request, holdsIfOpen: boolean): void {
   const { caller } = request
   const isClosed = !isOpen(security.mode)
   const access = security.accessOf(caller)
@@ -59,25 +59,25 @@ function requireRights(security: Security, route: Route, request: Request, holds
   // The console asks for views of the whole cluster unbidden, so that is no sign that its user needs them. Only browsers send the header.
   const isOfConsole =
     route.name === routes.showOverview.name || request.headers['sec-fetch-site'] !== undefined
-  const may = (need: Need): boolean => access.may(need, !isOfConsole || need.resourceType !== 'CLUSTER')
+  const may = (need: Permission): boolean => access.may(need, !isOfConsole || need.resourceType !== 'CLUSTER')
   const lacking = wanted.find(need => !(isStrict ? access.holds(need) : may(need)))
   if (lacking !== undefined) throw refusal(caller, lacking)
 }
 
 /** Returns the rights that a request needs; none for an endpoint that asks for no rights. */
-export function needsOf(security: Security, { needs }: Route, request: Request): readonly Need[] {
-  return asksForRights(needs) ? needs.rights(unchecked(request), security.accessOf(request.caller)) : []
+export function needsOf(security: Security, { needs }: Route, request: Request): readonly Permission[] {
+  return asksForPermissions(needs) ? needs.rights(unchecked(request), security.accessOf(request.caller)) : []
 }
 
-export function asksForRights(needs: Needs): needs is Extract<Needs, { rights: unknown }> {
+export function asksForPermissions(needs: Needs): needs is Extract<Needs, { rights: unknown }> {
   return typeof needs !== 'string' && 'rights' in needs
 }
 
-export function refusal(caller: Caller, need: Need): DmqError {
+export function refusal(caller: Caller, need: Permission): DmqError {
   if (isAnonymous(caller)) return loginNeeded()
   return new DmqError(
     CODES[need.resourceType] ?? 'CLUSTER_AUTHORIZATION_FAILED',
-    lackingRightText(caller.principal, needText(need)),
+    missingPermissionText(caller.principal, permissionText(need)),
   )
 }
 
@@ -102,7 +102,7 @@ function unchecked({ params, query, body }: Request): Unchecked {
 }
 
 /** What a storage node needs for itself: to follow the metadata, and to create the topics of its coordinators and of the registry. */
-function isOfStorageNodes({ operation, resourceName }: Need): boolean {
+function isOfStorageNodes({ operation, resourceName }: Permission): boolean {
   const isTheirs = INTERNAL_TOPICS.has(resourceName) || resourceName === SCHEMAS_TOPIC
   return operation === 'DESCRIBE' || (operation === 'CREATE' && isTheirs)
 }

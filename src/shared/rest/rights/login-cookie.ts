@@ -7,7 +7,7 @@ export function cookieNameOf(clusterId: string | null): string {
   return `dmq-${(clusterId ?? '').replaceAll(/\W/g, '').slice(0, 12)}`
 }
 
-export function cookieIn(header: string | undefined, name: string): string | null {
+export function readCookie(header: string | undefined, name: string): string | null {
   return parseCookie(header ?? '')[name] ?? null
 }
 

@@ -1,37 +1,37 @@
 import { DmqError } from 'dmq-wire/base/errors'
 import type { Phase } from 'dmq-wire/rest/job-phases'
-import { type Need, onCluster, onTopic } from 'dmq-wire/security/acl'
+import { onCluster, onTopic, type Permission } from 'dmq-wire/security/acl'
 import type { Access } from '../../security/access.ts'
 import { refusal } from './judge.ts'
 
-export function requireAll(access: Access, needs: readonly Need[]): void {
+export function requireAll(access: Access, needs: readonly Permission[]): void {
   const lacking = needs.find(need => !access.may(need))
   if (lacking !== undefined) throw refusal(access.caller, lacking)
 }
 
 /** The right to move records of a topic within a queue. An operator, who may neither read nor write, sees none by that. */
-export function onJobs(access: Access, operation: 'READ' | 'WRITE', topic: string): Need {
+export function onJobs(access: Access, operation: 'READ' | 'WRITE', topic: string): Permission {
   return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : operation, topic)
 }
 
 /** The right on the cluster will do as well, as in Kafka. */
-export function onTopicOrCluster(access: Access, operation: 'CREATE' | 'DELETE', topic: string): Need {
+export function onTopicOrCluster(access: Access, operation: 'CREATE' | 'DELETE', topic: string): Permission {
   return access.isGranted(onCluster(operation)) ? onCluster(operation) : onTopic(operation, topic)
 }
 
 export function managesAllQueues(access: Access): boolean {
-  const sees = (need: Need): boolean => access.sees(need)
-  return sees(onCluster('ALTER')) || needsOnAllTopics(access).every(sees)
+  const sees = (need: Permission): boolean => access.sees(need)
+  return sees(onCluster('ALTER')) || permissionsOnAllTopics(access).every(sees)
 }
 
-function needsOnAllTopics(access: Access): Need[] {
-  return [...access.needsOnAll('READ', 'TOPIC'), ...access.needsOnAll('WRITE', 'TOPIC')]
+function permissionsOnAllTopics(access: Access): Permission[] {
+  return [...access.permissionsOnAll('READ', 'TOPIC'), ...access.permissionsOnAll('WRITE', 'TOPIC')]
 }
 
 /** The flows in a schedule add jobs to any queue, and their rights were checked when they were sent. So their records are not for all to write. */
 export function requireAllQueues(access: Access, why: string): void {
   if (managesAllQueues(access)) return
-  const lacking = needsOnAllTopics(access).find(need => !access.may(need))!
+  const lacking = permissionsOnAllTopics(access).find(need => !access.may(need))!
   const { code, message } = refusal(access.caller, lacking)
   throw new DmqError(
     code,
@@ -47,11 +47,11 @@ type Purgeable = {
 }
 
 /** The purge of any state but `dead` removes jobs from the schedule, also one that leaves the scheduled jobs. */
-export function needsOfPurge(
+export function permissionsForPurge(
   access: Access,
   { topics, letterTopic, scheduleTopic }: Purgeable,
   phases: readonly Phase[],
-): Need[] {
+): Permission[] {
   const ofDead = phases.includes('dead') && letterTopic !== null ? [onJobs(access, 'READ', letterTopic)] : []
   if (ofDead.length === phases.length) return ofDead
   return [

@@ -3,7 +3,7 @@
 // DESCRIBE on the cluster tells the names of all topics and groups, and where replicas are, as DescribeLogDirs and ListGroups
 // do. It tells no configs, quotas, members, offsets or transactions.
 
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Relative } from 'dmq-wire/rest/bulk-schemas'
 import { olderCountsOf } from 'dmq-wire/rest/older-words'
 import { figuresOf, NO_COUNTS } from 'dmq-wire/rest/queue-counts'
@@ -39,11 +39,11 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
   const { ofStatuses, letterTopic, schedule } = row
   const seesTopics = row.topics.every(sees)
   const seesLetters = letterTopic === null || sees(letterTopic)
-  const seesSchedule = schedule === null || sees(schedule.topic)
+  const seesQueueLog = schedule === null || sees(schedule.topic)
   const all = row.phases
   const phases = {
     ...(seesTopics ? all : NO_COUNTS),
-    scheduled: seesSchedule ? all.scheduled : 0,
+    scheduled: seesQueueLog ? all.scheduled : 0,
     dead: seesLetters ? all.dead : null,
   }
   const figures = seesTopics
@@ -71,7 +71,7 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
     }),
     ...(!seesTopics && figures),
     ...(!seesLetters && { letterTopic: null }),
-    ...(!seesSchedule && { schedule: null }),
+    ...(!seesQueueLog && { schedule: null }),
     ...olderCountsOf(phases, { ...figures, unread: figures.unread ?? 0 }),
     phases,
   }
@@ -98,7 +98,7 @@ export function visibleRelatives(access: Access, all: readonly Relative[]): Rela
   return all.map(({ queue, ids, ...facts }) => ({
     ...facts,
     queue: queue !== null && access.sees(onTopic('DESCRIBE', access.topicOfQueue(queue))) ? queue : null,
-    ids: queue !== null && access.sees(onTopic('READ', scheduleNameOf(queue))) ? ids : [],
+    ids: queue !== null && access.sees(onTopic('READ', queueLogNameOf(queue))) ? ids : [],
   }))
 }
 

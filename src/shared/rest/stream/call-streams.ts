@@ -23,7 +23,7 @@ const NOTE_EVERY_MS = 1_000
 export type CallStreamsParts = CallersParts &
   Pick<AppOptions, 'metadataVersion' | 'onBug' | 'ownHosts' | 'requests'> &
   Pick<StreamParts, 'clock'> & {
-    /** Default: half of the connections that the port takes, since a stream is not closed to make room for another client. */
+    /** Default: half of the connections that the port takes, since a stream is not closed to make space for another client. */
     readonly streamsMax?: number
   }
 

@@ -1,13 +1,13 @@
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { Peers } from '../peers.ts'
 
 export type CompactedEndsParts = {
   readonly clusterView: ClusterView
   readonly peers: Pick<Peers, 'serve' | 'ask'>
   /** Returns the replica of a partition; undefined: there is none here. */
-  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  readonly hosted: (topicId: string, partition: number) => HostedPartition | undefined
 }
 
 /**
@@ -21,18 +21,18 @@ export class CompactedEnds {
   constructor(parts: CompactedEndsParts) {
     this.#parts = parts
     parts.peers.serve(messages.compactedEnd, async ({ topicId, partition, partitionEpoch }) => ({
-      end: endOf(parts.held(topicId, partition), partitionEpoch),
+      end: endOf(parts.hosted(topicId, partition), partitionEpoch),
     }))
   }
 
   /** Resolves with the offset up to which all other replicas are compacted. One that does not answer counts with 0. */
-  async ofOthers(held: HeldPartition): Promise<number> {
+  async ofOthers(hosted: HostedPartition): Promise<number> {
     const { clusterView, peers } = this.#parts
-    const { replicas, partitionEpoch } = held.replica.partition
+    const { replicas, partitionEpoch } = hosted.replica.partition
     const others = replicas.filter(brokerId => brokerId !== clusterView.brokerId)
     if (!others.every(brokerId => clusterView.image.isActive(brokerId))) return 0
 
-    const request = { topicId: held.topicId, partition: held.id, partitionEpoch }
+    const request = { topicId: hosted.topicId, partition: hosted.id, partitionEpoch }
     const answers = await Promise.all(
       others.map(brokerId => peers.ask(brokerId, messages.compactedEnd, request)),
     )
@@ -41,7 +41,7 @@ export class CompactedEnds {
 }
 
 /** Returns 0 if the asker's metadata is older: it may not know of a new replica that has copied old records from here. */
-function endOf(held: HeldPartition | undefined, partitionEpoch: number): number {
-  if (held?.hasLog !== true || held.replica.partition.partitionEpoch > partitionEpoch) return 0
-  return Math.max(held.log.compaction.end, held.log.start)
+function endOf(hosted: HostedPartition | undefined, partitionEpoch: number): number {
+  if (hosted?.hasLog !== true || hosted.replica.partition.partitionEpoch > partitionEpoch) return 0
+  return Math.max(hosted.log.compaction.end, hosted.log.start)
 }

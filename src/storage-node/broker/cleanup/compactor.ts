@@ -11,7 +11,7 @@ import type { Records } from '../../records/records.ts'
 import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
-import { type HeldPartition, heldOf } from '../held-partition.ts'
+import { type HostedPartition, hostedOf } from '../hosted-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import { isCompacted, isDeleting } from './cleanup-policy.ts'
@@ -31,9 +31,9 @@ export type CompactorParts = {
   readonly records: Records
   readonly compactedEnds: CompactedEnds
   readonly events: Pick<RecordEvents, 'compacted' | 'notCompacted'>
-  readonly held: () => Iterable<HeldPartition>
+  readonly hosted: () => Iterable<HostedPartition>
   /** Returns the bytes that a compaction may write now. */
-  readonly room: () => number
+  readonly space: () => number
   /** Returns false while the disk is so full that clients cannot write. */
   readonly hasSpace: () => boolean
   /** Left out: the compaction works in this thread. */
@@ -54,11 +54,11 @@ export class Compactor {
   #isStopped = false
   /** Start of the work after the last rest, in milliseconds of the monotonic clock. */
   #workingSince = 0
-  readonly #delays = new WeakMap<HeldPartition, CompactionDelay>()
-  readonly #failedAt = new WeakMap<HeldPartition, number>()
+  readonly #delays = new WeakMap<HostedPartition, CompactionDelay>()
+  readonly #failedAt = new WeakMap<HostedPartition, number>()
   /** The offsets up to which {@link hurry} was asked for. */
-  readonly #hurried = new WeakMap<HeldPartition, number>()
-  #running: { readonly held: HeldPartition; readonly since: number } | null = null
+  readonly #hurried = new WeakMap<HostedPartition, number>()
+  #running: { readonly hosted: HostedPartition; readonly since: number } | null = null
   /** Compactions that have failed. */
   failures = 0
 
@@ -73,35 +73,35 @@ export class Compactor {
   }
 
   /** Makes a compaction up to an offset due, however few bytes are new. */
-  hurry(held: HeldPartition, end: number): void {
-    this.#hurried.set(held, end)
-    // It needs less room now.
-    this.#failedAt.delete(held)
+  hurry(hosted: HostedPartition, end: number): void {
+    this.#hurried.set(hosted, end)
+    // It needs less space now.
+    this.#failedAt.delete(hosted)
   }
 
   /** Returns the bytes of a replica that wait for a compaction, due or not. */
   backlogOf(partition: LocalPartition): number {
-    const held = heldOf(partition)
-    return this.#configOf(held) === null ? 0 : held.log.compaction.dirtyBytes
+    const hosted = hostedOf(partition)
+    return this.#configOf(hosted) === null ? 0 : hosted.log.compaction.dirtyBytes
   }
 
   /** Null: nothing is late. */
   delayOf(partition: LocalPartition): CompactionDelay | null {
-    const held = heldOf(partition)
-    const config = this.#configOf(held)
+    const hosted = hostedOf(partition)
+    const config = this.#configOf(hosted)
     if (config === null) return null
     const running = this.#running
     const isLong = running !== null && this.#parts.clock.epoch() - running.since > AGAIN_MS
-    if (!isLong || held.log.compaction.due(this.#rulesFor(held, config)) === null)
-      return this.#delays.get(held) ?? null
+    if (!isLong || hosted.log.compaction.due(this.#rulesFor(hosted, config)) === null)
+      return this.#delays.get(hosted) ?? null
     const reason =
-      running.held === held
+      running.hosted === hosted
         ? 'its compaction is still under way'
-        : `it waits for the compaction of ${this.#nameOf(running.held)}`
+        : `it waits for the compaction of ${this.#nameOf(running.hosted)}`
     return { kind: 'queue', reason, since: running.since }
   }
 
-  #nameOf({ topicId, id }: HeldPartition): string {
+  #nameOf({ topicId, id }: HostedPartition): string {
     return `${this.#parts.clusterView.image.topicById(topicId)?.name ?? topicId}-${id}`
   }
 
@@ -115,84 +115,88 @@ export class Compactor {
 
   async runDueWork(): Promise<void> {
     this.#workingSince = this.#parts.clock.monotonic()
-    for (const held of [...this.#parts.held()]) {
-      const config = this.#isStopped ? null : this.#configOf(held)
-      if (config !== null) await this.#lookAt(held, config)
+    for (const hosted of [...this.#parts.hosted()]) {
+      const config = this.#isStopped ? null : this.#configOf(hosted)
+      if (config !== null) await this.#lookAt(hosted, config)
     }
     this.#parts.rewriter?.end()
   }
 
   /** Null: the replica is not compacted. Coordinators rewrite the logs of internal topics by themselves. */
-  #configOf(held: HeldPartition): Topic['config'] | null {
+  #configOf(hosted: HostedPartition): Topic['config'] | null {
     const { image, brokerId } = this.#parts.clusterView
-    const topic = image.topicById(held.topicId)
-    if (topic === undefined || INTERNAL_TOPICS.has(topic.name) || !held.hasLog) return null
+    const topic = image.topicById(hosted.topicId)
+    if (topic === undefined || INTERNAL_TOPICS.has(topic.name) || !hosted.hasLog) return null
     const config = image.configOf(topic, brokerId)
     return isCompacted(config) ? config : null
   }
 
-  async #lookAt(held: HeldPartition, config: Topic['config']): Promise<void> {
+  async #lookAt(hosted: HostedPartition, config: Topic['config']): Promise<void> {
     const { records, compactedEnds, clock } = this.#parts
-    const { log } = held
-    if (clock.monotonic() - (this.#failedAt.get(held) ?? -AGAIN_MS) < AGAIN_MS) return
+    const { log } = hosted
+    if (clock.monotonic() - (this.#failedAt.get(hosted) ?? -AGAIN_MS) < AGAIN_MS) return
     if (!log.transactions.isChecked) await records.rewrites.checkTransactions(log)
     // Compaction would delete records that only seem to be aborted.
-    if (!log.transactions.isChecked) return this.#delay(held, 'failed', 'its transactions could not be read')
+    if (!log.transactions.isChecked)
+      return this.#delay(hosted, 'failed', 'its transactions could not be read')
     // No later record may come that would begin the next segment.
     const { openSince } = log.compaction
-    if (openSince !== null && (this.#now - openSince > log.limits.segmentMs || this.#isUrgent(held, config)))
+    if (
+      openSince !== null &&
+      (this.#now - openSince > log.limits.segmentMs || this.#isUrgent(hosted, config))
+    )
       await records.rewrites.roll(log)
 
     let compactedElsewhere = 0
-    if (log.compaction.due(this.#rulesFor(held, config)) !== null) {
+    if (log.compaction.due(this.#rulesFor(hosted, config)) !== null) {
       const askedAt = clock.monotonic()
-      compactedElsewhere = await compactedEnds.ofOthers(held)
+      compactedElsewhere = await compactedEnds.ofOthers(hosted)
       // Waiting for answers is no work.
       this.#workingSince += clock.monotonic() - askedAt
       // The rules are made again: the log may have been cut meanwhile.
       if (
         this.#isStopped ||
-        !(await this.#compact(held, { ...this.#rulesFor(held, config), compactedElsewhere }))
+        !(await this.#compact(hosted, { ...this.#rulesFor(hosted, config), compactedElsewhere }))
       )
         return
     }
-    this.#noteRest(held, this.#rulesFor(held, config), compactedElsewhere)
+    this.#noteRest(hosted, this.#rulesFor(hosted, config), compactedElsewhere)
   }
 
   /**
    * A schedule has the data of its jobs, and the few bytes of their tombstones fill no segment and reach no dirty ratio. While the disk
-   * takes no new jobs, nothing else would ever free the room of the finished ones. Nor would it after a purge.
+   * takes no new jobs, nothing else would ever free the space of the finished ones. Nor would it after a purge.
    */
-  #isUrgent(held: HeldPartition, config: Topic['config']): boolean {
-    const isHurried = held.log.compaction.end < (this.#hurried.get(held) ?? 0)
+  #isUrgent(hosted: HostedPartition, config: Topic['config']): boolean {
+    const isHurried = hosted.log.compaction.end < (this.#hurried.get(hosted) ?? 0)
     return isHurried || (scheduleTargetOf({ config }) !== null && !this.#parts.hasSpace())
   }
 
   /** False: it has failed. */
-  async #compact(held: HeldPartition, rules: CompactionRules): Promise<boolean> {
+  async #compact(hosted: HostedPartition, rules: CompactionRules): Promise<boolean> {
     const { records, events, clock } = this.#parts
-    const { topicId, id: partition, bytes: before } = held
+    const { topicId, id: partition, bytes: before } = hosted
     const written = records.measures.compactionBytes
-    this.#running = { held, since: clock.epoch() }
-    const error = await records.rewrites.compact(held.log, rules)
+    this.#running = { hosted, since: clock.epoch() }
+    const error = await records.rewrites.compact(hosted.log, rules)
     this.#running = null
     if (records.measures.compactionBytes > written)
-      events.compacted({ topicId, partition, before, after: held.bytes })
+      events.compacted({ topicId, partition, before, after: hosted.bytes })
     if (error === null) return true
 
     const reason = messageOf(error)
     this.failures += 1
-    this.#failedAt.set(held, clock.monotonic())
-    this.#delay(held, 'failed', reason)
+    this.#failedAt.set(hosted, clock.monotonic())
+    this.#delay(hosted, 'failed', reason)
     events.notCompacted({ topicId, partition, reason })
     // Only a reader marks a segment as damaged, and so has it repaired.
-    if (error instanceof UnreadableRecords) await held.log.damage.scrub(() => this.#pause())
+    if (error instanceof UnreadableRecords) await hosted.log.damage.scrub(() => this.#pause())
     return false
   }
 
   /** Notes what keeps the work that is still due. */
-  #noteRest(held: HeldPartition, rules: CompactionRules, compactedElsewhere: number): void {
-    const { log, lastStableOffset, highWatermark } = held
+  #noteRest(hosted: HostedPartition, rules: CompactionRules, compactedElsewhere: number): void {
+    const { log, lastStableOffset, highWatermark } = hosted
     const due = log.compaction.due(rules)
     if (
       due === null &&
@@ -200,7 +204,7 @@ export class Compactor {
       log.compaction.due({ ...rules, before: highWatermark }) !== null
     )
       this.#delay(
-        held,
+        hosted,
         'transaction',
         `a transaction is open from offset ${lastStableOffset}, and nothing behind it is compacted`,
       )
@@ -209,19 +213,19 @@ export class Compactor {
       highWatermark < log.flushedEnd &&
       log.compaction.due({ ...rules, before: log.flushedEnd }) !== null
     )
-      this.#delay(held, 'replicas', `the records from offset ${highWatermark} on are not committed`)
+      this.#delay(hosted, 'replicas', `the records from offset ${highWatermark} on are not committed`)
     else if (due?.tombstones.some(({ end }) => end > compactedElsewhere))
       this.#delay(
-        held,
+        hosted,
         'replicas',
         'its tombstones stay until every other replica is there, and has compacted the records before them',
       )
-    else this.#delays.delete(held)
+    else this.#delays.delete(hosted)
   }
 
-  #delay(held: HeldPartition, kind: CompactionDelay['kind'], reason: string): void {
-    const before = this.#delays.get(held)
-    this.#delays.set(held, {
+  #delay(hosted: HostedPartition, kind: CompactionDelay['kind'], reason: string): void {
+    const before = this.#delays.get(hosted)
+    this.#delays.set(hosted, {
       kind,
       reason,
       since: before?.kind === kind ? before.since : this.#parts.clock.epoch(),
@@ -241,9 +245,9 @@ export class Compactor {
     return this.#parts.clock.epoch() - this.#parts.clusterView.clockAheadMs
   }
 
-  #rulesFor(held: HeldPartition, config: Topic['config']): CompactionRules {
-    const { lastStableOffset, log } = held
-    const { limits, rewriter, room } = this.#parts
+  #rulesFor(hosted: HostedPartition, config: Topic['config']): CompactionRules {
+    const { lastStableOffset, log } = hosted
+    const { limits, rewriter, space } = this.#parts
     const now = this.#now
     const lagMs = configNumber(config, 'min.compaction.lag.ms')
     return {
@@ -253,8 +257,8 @@ export class Compactor {
       olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
       overdueBefore: now - compactionLagMsOf(config),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
-      dirtyRatio: this.#isUrgent(held, config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
-      room,
+      dirtyRatio: this.#isUrgent(hosted, config) ? 0 : configNumber(config, 'min.cleanable.dirty.ratio'),
+      space,
       pieceBytes: limits.compactionBytes,
       keyBytes: limits.keyBytes,
       pause: this.#pause,

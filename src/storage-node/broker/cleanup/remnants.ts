@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 
 /** In a busy log the whole segment is gone by then, and nothing has to be rewritten. */
 const STAYS_MS = 24 * 3_600_000
@@ -8,7 +8,7 @@ const LOOK_EVERY_MS = 10 * 60_000
 
 export type RemnantsParts = {
   readonly clock: Clock
-  readonly held: () => Iterable<HeldPartition>
+  readonly hosted: () => Iterable<HostedPartition>
   readonly rewrites: Pick<LogRewrites, 'trim'>
   readonly hasSpace: () => boolean
 }
@@ -19,7 +19,7 @@ type Remnant = { readonly base: number; readonly since: number; readonly trimmed
 /** Takes deleted records off the disk that share their segment with records that stay. Each replica does that for itself. */
 export class Remnants {
   readonly #parts: RemnantsParts
-  readonly #found = new WeakMap<HeldPartition, Remnant>()
+  readonly #found = new WeakMap<HostedPartition, Remnant>()
   #timer: Timer
 
   constructor(parts: RemnantsParts) {
@@ -39,24 +39,24 @@ export class Remnants {
   }
 
   async runDueWork(): Promise<void> {
-    for (const held of [...this.#parts.held()]) if (held.hasLog) await this.#lookAt(held)
+    for (const hosted of [...this.#parts.hosted()]) if (hosted.hasLog) await this.#lookAt(hosted)
   }
 
-  async #lookAt(held: HeldPartition): Promise<void> {
+  async #lookAt(hosted: HostedPartition): Promise<void> {
     const { clock, rewrites, hasSpace } = this.#parts
-    const { log } = held
+    const { log } = hosted
     const segment = log.trimmer.remnant
-    const found = this.#found.get(held)
+    const found = this.#found.get(hosted)
     const now = clock.monotonic()
     const start = log.durableStart
-    if (segment === null) this.#found.delete(held)
-    else if (found?.base !== segment.base) this.#found.set(held, { base: segment.base, since: now })
+    if (segment === null) this.#found.delete(hosted)
+    else if (found?.base !== segment.base) this.#found.set(hosted, { base: segment.base, since: now })
     else if (
       found.trimmedAt !== start &&
       now - found.since >= STAYS_MS &&
       hasSpace() &&
       (await rewrites.trim(log))
     )
-      this.#found.set(held, { base: log.trimmer.remnant?.base ?? start, since: now, trimmedAt: start })
+      this.#found.set(hosted, { base: log.trimmer.remnant?.base ?? start, since: now, trimmedAt: start })
   }
 }

@@ -6,7 +6,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
 import type { Kept } from '../../records/kept.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import type { TieredPartition } from '../tiers/tiered-partition.ts'
 import { isDeleting } from './cleanup-policy.ts'
@@ -18,15 +18,15 @@ const ASKED_AT_ONCE = 16
 export type RetentionParts = {
   readonly clusterView: ClusterView
   readonly clock: Clock
-  readonly held: () => Iterable<HeldPartition>
+  readonly hosted: () => Iterable<HostedPartition>
   /** Time between two looks. */
   readonly everyMs: number
   /** False while this node copies nothing, and so does not hear what its leaders delete. */
   readonly isCopying: () => boolean
   /** {@link PeerRecords.startOf} */
-  readonly startOf: (brokerId: number, held: HeldPartition) => Promise<number | null>
+  readonly startOf: (brokerId: number, hosted: HostedPartition) => Promise<number | null>
   /** Resolves with a function that returns the first offset that a subscription or this share group still needs; 0: that is not known. */
-  readonly unfinishedFrom: (held: LocalPartition, group: string) => Promise<() => number>
+  readonly unfinishedFrom: (hosted: LocalPartition, group: string) => Promise<() => number>
 }
 
 /** Deletes records that are older than `retention.ms`, or too many for `retention.bytes`. The leader decides, and followers do the same. */
@@ -80,74 +80,77 @@ export class Retention {
     this.#version = image.layoutVersion
     this.#rules = new Map()
     if (!this.#parts.isCopying()) deleting.push(this.#deleteAsLeaders())
-    for (const held of this.#parts.held()) {
-      const topic = image.topicById(held.topicId)
+    for (const hosted of this.#parts.hosted()) {
+      const topic = image.topicById(hosted.topicId)
       if (topic === undefined) continue
-      const config = image.configOf(topic, held.replica.brokerId)
+      const config = image.configOf(topic, hosted.replica.brokerId)
       const rules = RETENTION_CONFIGS.map(name => config[name]).join()
       this.#rules.set(topic.id, rules)
       const hasChanged = before.has(topic.id)
         ? before.get(topic.id) !== rules
         : topic.modifiedAt > topic.createdAt
-      if (!held.replica.isLeader || held.end === held.start || (topics === 'changed' && !hasChanged)) continue
+      if (!hosted.replica.isLeader || hosted.end === hosted.start || (topics === 'changed' && !hasChanged))
+        continue
       const named = config[RETENTION_WAITS_FOR] ?? ''
       const group = named !== '' || subscriptionsTo(image, topic.name).length > 0 ? named : null
-      if (held.tier !== null) {
-        deleting.push(this.#deleteInBothTiers(held, held.tier, config, group))
+      if (hosted.tier !== null) {
+        deleting.push(this.#deleteInBothTiers(hosted, hosted.tier, config, group))
         continue
       }
-      const from = this.#keptFrom(held, config)
-      if (from <= held.start) continue
-      deleting.push(group === null ? held.deleteBefore(from) : this.#deleteFinished(held, config, group))
+      const from = this.#keptFrom(hosted, config)
+      if (from <= hosted.start) continue
+      deleting.push(group === null ? hosted.deleteBefore(from) : this.#deleteFinished(hosted, config, group))
     }
     await Promise.all(deleting)
   }
 
   /** Deletes for their age only records that the group and all subscriptions have finished with. `retention.bytes` does not wait: the disk would fill up. */
-  async #deleteFinished(held: HeldPartition, config: Topic['config'], group: string): Promise<void> {
-    const { leaderEpoch } = held
-    const startOf = await this.#parts.unfinishedFrom(held, group)
-    if (this.#isStopped || !held.isLeader || held.leaderEpoch !== leaderEpoch) return
-    const bySize = this.#keptFrom(held, { ...config, 'retention.ms': '-1' })
-    const from = Math.max(bySize, Math.min(startOf(), this.#keptFrom(held, config)))
-    if (from > held.start) await held.deleteBefore(from)
+  async #deleteFinished(hosted: HostedPartition, config: Topic['config'], group: string): Promise<void> {
+    const { leaderEpoch } = hosted
+    const startOf = await this.#parts.unfinishedFrom(hosted, group)
+    if (this.#isStopped || !hosted.isLeader || hosted.leaderEpoch !== leaderEpoch) return
+    const bySize = this.#keptFrom(hosted, { ...config, 'retention.ms': '-1' })
+    const from = Math.max(bySize, Math.min(startOf(), this.#keptFrom(hosted, config)))
+    if (from > hosted.start) await hosted.deleteBefore(from)
   }
 
   async #deleteInBothTiers(
-    held: HeldPartition,
+    hosted: HostedPartition,
     tier: TieredPartition,
     config: Topic['config'],
     group: string | null,
   ): Promise<void> {
-    const { leaderEpoch } = held
+    const { leaderEpoch } = hosted
     if (!isDeleting(config)) return
     const kept = this.#keptBy(config)
     let from = await tier.logStartFor(kept)
-    if (group !== null && from > held.start) {
+    if (group !== null && from > hosted.start) {
       const bySize = await tier.logStartFor({ ...kept, since: Number.NEGATIVE_INFINITY })
-      from = Math.max(bySize, Math.min(from, (await this.#parts.unfinishedFrom(held, group))()))
+      from = Math.max(bySize, Math.min(from, (await this.#parts.unfinishedFrom(hosted, group))()))
     }
-    const stillLeads = !this.#isStopped && held.isLeader && held.leaderEpoch === leaderEpoch
-    if (stillLeads && from > held.start) await held.deleteBefore(Math.min(held.highWatermark, from))
+    const stillLeads = !this.#isStopped && hosted.isLeader && hosted.leaderEpoch === leaderEpoch
+    if (stillLeads && from > hosted.start) await hosted.deleteBefore(Math.min(hosted.highWatermark, from))
   }
 
   /** Asks the leaders where their logs begin. Otherwise a full disk would keep the follower from the very deletions that free it. */
   async #deleteAsLeaders(): Promise<void> {
-    const followed = [...this.#parts.held()].filter(held => held.fetcher !== null && held.end > held.start)
-    await inParallel(followed, ASKED_AT_ONCE, async held => {
-      const { epoch, partition } = held.replica
-      const start = partition.leader === null ? null : await this.#parts.startOf(partition.leader, held)
+    const followed = [...this.#parts.hosted()].filter(
+      hosted => hosted.fetcher !== null && hosted.end > hosted.start,
+    )
+    await inParallel(followed, ASKED_AT_ONCE, async hosted => {
+      const { epoch, partition } = hosted.replica
+      const start = partition.leader === null ? null : await this.#parts.startOf(partition.leader, hosted)
       const isSame =
-        !this.#isStopped && held.fetcher !== null && held.replica.epoch === epoch && !held.isTruncating
+        !this.#isStopped && hosted.fetcher !== null && hosted.replica.epoch === epoch && !hosted.isTruncating
       if (start !== null && Number.isFinite(start) && isSame)
-        await held.deleteBefore(Math.min(start, held.durableEnd))
+        await hosted.deleteBefore(Math.min(start, hosted.durableEnd))
     })
   }
 
   /** Returns the offset from which on records are kept. Records that are not committed are always kept. */
-  #keptFrom(held: HeldPartition, config: Topic['config']): number {
-    if (!isDeleting(config)) return held.start
-    return Math.min(held.highWatermark, held.log.truncator.retentionStart(this.#keptBy(config)))
+  #keptFrom(hosted: HostedPartition, config: Topic['config']): number {
+    if (!isDeleting(config)) return hosted.start
+    return Math.min(hosted.highWatermark, hosted.log.truncator.retentionStart(this.#keptBy(config)))
   }
 
   #keptBy(config: Topic['config']): Kept {

@@ -6,7 +6,7 @@ import type { TransactionInDoubt } from '../../records/producers/transactions.ts
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
-import { type HeldPartition, heldOf } from '../held-partition.ts'
+import { type HostedPartition, hostedOf } from '../hosted-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import { ownBatches } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
@@ -20,7 +20,7 @@ export type DoubtsParts = {
   readonly rewrites: LogRewrites
   readonly peerRecords: PeerRecords
   readonly events: Pick<RecordEvents, 'resolved'>
-  readonly held: () => Iterable<HeldPartition>
+  readonly hosted: () => Iterable<HostedPartition>
   /** True if the disk has space to rewrite segments. */
   readonly hasSpace: () => boolean
 }
@@ -57,37 +57,37 @@ export class Doubts {
 
   /** Asks the other replicas about each doubt. */
   async runDueWork(): Promise<void> {
-    for (const held of [...this.#parts.held()])
-      for (const doubt of held.transactionsInDoubt)
-        if (!this.#isStopped) await this.#resolve(held, doubt, batch => this.#asOthersShow(held, batch))
+    for (const hosted of [...this.#parts.hosted()])
+      for (const doubt of hosted.transactionsInDoubt)
+        if (!this.#isStopped) await this.#resolve(hosted, doubt, batch => this.#asOthersShow(hosted, batch))
   }
 
   /** Gives the transaction in doubt that begins at `first` its outcome. Resolves with false if its segments cannot be rewritten now. */
   decide(partition: LocalPartition, first: number, isCommitted: boolean): Promise<boolean> {
-    const held = heldOf(partition)
-    const doubt = held.transactionsInDoubt.find(one => one.first === first)
+    const hosted = hostedOf(partition)
+    const doubt = hosted.transactionsInDoubt.find(one => one.first === first)
     if (doubt === undefined) return Promise.resolve(false)
-    return this.#resolve(held, doubt, async batch =>
+    return this.#resolve(hosted, doubt, async batch =>
       thinnedBatch(batch, isCommitted ? await recordsOf(batch) : []),
     )
   }
 
-  async #resolve(held: HeldPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
+  async #resolve(hosted: HostedPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
     const { rewrites, events, hasSpace } = this.#parts
-    const { log } = held
+    const { log } = hosted
     // The repair of a gap may bring the marker back.
-    if (log.gaps.has(doubt.hole) || doubt.hole > held.highWatermark || !hasSpace()) return false
-    if (!(await canJudge(held, doubt, judge)) || !rewrites.closeSegmentsUpTo(log, doubt.hole)) return false
+    if (log.gaps.has(doubt.hole) || doubt.hole > hosted.highWatermark || !hasSpace()) return false
+    if (!(await canJudge(hosted, doubt, judge)) || !rewrites.closeSegmentsUpTo(log, doubt.hole)) return false
 
     const touched = log.closedRanges.filter(({ from, to }) => to > doubt.first && from < doubt.hole)
     if (touched.length === 0 || !log.transactions.inDoubt.includes(doubt)) return false
     const range = { from: touched[0]!.from, to: touched.at(-1)!.to }
-    const batches = judged(ownBatches(held, range), doubt, judge)
+    const batches = judged(ownBatches(hosted, range), doubt, judge)
     if (!(await rewrites.repair(log, range, batches, { isSame: true, resolves: doubt }))) return false
 
     events.resolved({
-      topicId: held.topicId,
-      partition: held.id,
+      topicId: hosted.topicId,
+      partition: hosted.id,
       producerId: doubt.producerId,
       first: doubt.first,
     })
@@ -98,12 +98,12 @@ export class Doubts {
    * Keeps the records that any other replica shows to consumers. A record that none shows was aborted, or has a
    * newer one of its key.
    */
-  async #asOthersShow(held: HeldPartition, batch: Buffer): Promise<Buffer> {
+  async #asOthersShow(hosted: HostedPartition, batch: Buffer): Promise<Buffer> {
     const { clusterView, peerRecords } = this.#parts
-    const others = held.replica.partition.replicas.filter(
+    const others = hosted.replica.partition.replicas.filter(
       id => id !== clusterView.brokerId && clusterView.image.isActive(id),
     )
-    const asked = others.map(id => peerRecords.visibleOffsets(id, held, batch).catch(unlessDamaged))
+    const asked = others.map(id => peerRecords.visibleOffsets(id, hosted, batch).catch(unlessDamaged))
     const answers = (await Promise.all(asked)).filter(offsets => offsets !== null)
     if (answers.length === 0)
       throw new UnavailableRecords('no other replica knows how the transaction has ended')
@@ -117,9 +117,9 @@ export class Doubts {
 }
 
 /** Tries the first batch of the transaction, so that no segment is written in vain. */
-async function canJudge(held: HeldPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
+async function canJudge(hosted: HostedPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
   try {
-    for await (const batch of ownBatches(held, { from: doubt.first, to: doubt.hole }))
+    for await (const batch of ownBatches(hosted, { from: doubt.first, to: doubt.hole }))
       if (belongsTo(doubt, batch)) return Boolean(await judge(batch))
     return true
   } catch (error) {

@@ -10,10 +10,10 @@ import { DamagedRange } from '../../records/segments/segment-file.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
-import { type HeldPartition, heldOf } from '../held-partition.ts'
+import { type HostedPartition, hostedOf } from '../hosted-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import { awayText } from './away-text.ts'
-import { damagedRanges, isAlike, mended, rangesToMend } from './mended.ts'
+import { damagedRanges, isAlike, mended, rangesToRepair } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
 
 /** One batch covers at most this many offsets. */
@@ -39,25 +39,25 @@ export class LostRecords {
 
   /** Returns the lost offsets in the segments that are known to be damaged. Throws RECORDS_UNREADABLE if that cannot be told now. */
   async find(partition: LocalPartition): Promise<Gap[]> {
-    const held = heldOf(partition)
-    return [...(await inBucket(held.tier?.findLost())), ...(await this.#findLocal(held))]
+    const hosted = hostedOf(partition)
+    return [...(await inBucket(hosted.tier?.findLost())), ...(await this.#findLocal(hosted))]
   }
 
   /** Left out: the partition is not tiered. */
   tierOf(partition: LocalPartition): Pick<LostRanges, 'tier'> {
-    const { tier } = heldOf(partition)
+    const { tier } = hostedOf(partition)
     return tier?.isOn ? { tier: { whyNotLeading: tier.whyNotLeading } } : {}
   }
 
-  async #findLocal(held: HeldPartition): Promise<Gap[]> {
-    if (!held.hasLog) return []
+  async #findLocal(hosted: HostedPartition): Promise<Gap[]> {
+    if (!hosted.hasLog) return []
 
     const lost: Gap[] = []
     try {
-      if (!this.#parts.rewrites.closeGaps(held.log))
+      if (!this.#parts.rewrites.closeGaps(hosted.log))
         throw new UnavailableRecords('the log is being written. Try again')
-      if (await this.#canBeCopiedWhole(held)) return []
-      for (const range of held.log.damage.ranges) await drain(this.#salvaged(held, range, lost))
+      if (await this.#canBeCopiedWhole(hosted)) return []
+      for (const range of hosted.log.damage.ranges) await drain(this.#salvaged(hosted, range, lost))
     } catch (error) {
       throw error instanceof UnreadableRecords ? undecided(error) : error
     }
@@ -66,37 +66,37 @@ export class LostRecords {
 
   /** Gives up the records that {@link find} returns, and returns their offsets. Throws RECORDS_UNREADABLE. */
   async giveUp(partition: LocalPartition): Promise<Gap[]> {
-    const held = heldOf(partition)
+    const hosted = hostedOf(partition)
     const { rewrites, events } = this.#parts
-    const all = await inBucket(held.tier?.giveUp())
-    for (const gap of all) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
-    if ((await this.#findLocal(held)).length === 0) return all
+    const all = await inBucket(hosted.tier?.giveUp())
+    for (const gap of all) events.givenUp({ topicId: hosted.topicId, partition: hosted.id, ...gap })
+    if ((await this.#findLocal(hosted)).length === 0) return all
 
-    for (const range of damagedRanges(held)) {
+    for (const range of damagedRanges(hosted)) {
       const lost: Gap[] = []
-      const batches = this.#salvaged(held, range, lost)
-      if (!(await rewrites.repair(held.log, range, batches, { isSame: true }))) throw notRewritten()
-      for (const gap of lost) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
+      const batches = this.#salvaged(hosted, range, lost)
+      if (!(await rewrites.repair(hosted.log, range, batches, { isSame: true }))) throw notRewritten()
+      for (const gap of lost) events.givenUp({ topicId: hosted.topicId, partition: hosted.id, ...gap })
       all.push(...lost)
     }
     return all
   }
 
   /** True if the topic is compacted, and another replica has all that a repair needs. */
-  async #canBeCopiedWhole(held: HeldPartition): Promise<boolean> {
+  async #canBeCopiedWhole(hosted: HostedPartition): Promise<boolean> {
     const { clusterView, peerRecords } = this.#parts
-    const [range] = rangesToMend(clusterView.image, held)
-    if (range === undefined || isAlike(clusterView.image, held)) return false
-    return 'found' in (await this.#fromAnyPeer(held, id => drain(peerRecords.all(id, held, range))))
+    const [range] = rangesToRepair(clusterView.image, hosted)
+    if (range === undefined || isAlike(clusterView.image, hosted)) return false
+    return 'found' in (await this.#fromAnyPeer(hosted, id => drain(peerRecords.all(id, hosted, range))))
   }
 
   /** Reads a range, with empty batches in the place of lost records. Adds their offsets to `lost`. */
-  #salvaged(held: HeldPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
-    const { log } = held
-    return mended(held, range, async (lacking, damage) => {
+  #salvaged(hosted: HostedPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
+    const { log } = hosted
+    return mended(hosted, range, async (lacking, damage) => {
       // The system has refused the file, so its records may be sound.
       if (!(damage instanceof DamagedRange)) throw damage
-      const copies = await this.#fromAnyPeer(held, id => this.#parts.peerRecords.same(id, held, lacking))
+      const copies = await this.#fromAnyPeer(hosted, id => this.#parts.peerRecords.same(id, hosted, lacking))
       if ('found' in copies) return copies.found
 
       const { from } = lacking
@@ -107,7 +107,7 @@ export class LostRecords {
 
       lost.push({ from, to })
       // If the index of aborted transactions is lost too, only these records could give it back.
-      const aborted = await held
+      const aborted = await hosted
         .abortedBetween(from, to)
         .catch(error => (error instanceof DamagedRange ? [] : Promise.reject(error)))
       return standIns({ from, to }, leaderEpoch, aborted)
@@ -116,12 +116,12 @@ export class LostRecords {
 
   /** Asks one replica after the other. If all lack the records, `lackedTo` is the offset from which on one of them may have records again. */
   async #fromAnyPeer<T>(
-    held: HeldPartition,
+    hosted: HostedPartition,
     ask: (brokerId: number) => Promise<T>,
   ): Promise<{ found: T } | { lackedTo: number }> {
     const { brokerId, image } = this.#parts.clusterView
     let lackedTo = Number.POSITIVE_INFINITY
-    for (const other of held.replica.partition.replicas) {
+    for (const other of hosted.replica.partition.replicas) {
       if (other === brokerId || image.broker(other) === undefined) continue
       if (!image.isActive(other)) throw new UnavailableRecords(awayText(other))
 

@@ -25,7 +25,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Gap } from '../../records/gaps.ts'
 import { DamagedRange } from '../../records/segments/segment-file.ts'
 import { DamagedRecords, UnavailableRecords } from '../../records/unreadable-records.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { isLoadedSoon } from '../partition-reads.ts'
 import type { Peers } from '../peers.ts'
 
@@ -52,10 +52,10 @@ export class PeerRecords {
   readonly #peers: Peers
   readonly #bytesAtOnce: number
 
-  /** `held` returns the replica of a partition; undefined: there is none here. */
+  /** `hosted` returns the replica of a partition; undefined: there is none here. */
   constructor(
     peers: Peers,
-    held: (topicId: string, partition: number) => HeldPartition | undefined,
+    hosted: (topicId: string, partition: number) => HostedPartition | undefined,
     bytesAtOnce: number,
     clock: Clock,
   ) {
@@ -64,7 +64,7 @@ export class PeerRecords {
     peers.serve(messages.readReplica, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
-      const found = await recordsFor(held(topicId, wanted.partition), wanted, request.isolationLevel, clock)
+      const found = await recordsFor(hosted(topicId, wanted.partition), wanted, request.isolationLevel, clock)
 
       const partition = { ...fetched, partitionIndex: wanted.partition, ...found }
       const topics = [{ name: '', topicId, partitions: [partition] }]
@@ -73,24 +73,24 @@ export class PeerRecords {
   }
 
   /** Reads the first batches of the range from another replica, with the same leader epoch as here: at least one. */
-  async same(brokerId: number, held: HeldPartition, range: Gap): Promise<Buffer[]> {
-    const epoch = held.log.epochAt(range.from) ?? -1
-    const { batches } = await this.#read(brokerId, held, range.from, { currentLeaderEpoch: epoch })
+  async same(brokerId: number, hosted: HostedPartition, range: Gap): Promise<Buffer[]> {
+    const epoch = hosted.log.epochAt(range.from) ?? -1
+    const { batches } = await this.#read(brokerId, hosted, range.from, { currentLeaderEpoch: epoch })
 
     const same = batches.filter(batch => epoch < 0 || leaderEpochOf(batch) === epoch)
     if (same[0] !== batches[0]) throw new NotAtPeer(brokerId)
-    return partsIn(held, range, same)
+    return partsIn(hosted, range, same)
   }
 
   /** Reads all committed records that another replica still has of the range, in its own batches. */
-  async *all(brokerId: number, held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
+  async *all(brokerId: number, hosted: HostedPartition, range: Gap): AsyncGenerator<Buffer> {
     const { to } = range
-    for (let from = Math.max(range.from, held.localStart); from < to;) {
-      const { batches, deleteHorizon } = await this.#read(brokerId, held, from)
-      held.log.compaction.inheritDeleteHorizon(Math.min(deleteHorizon, to))
+    for (let from = Math.max(range.from, hosted.localStart); from < to;) {
+      const { batches, deleteHorizon } = await this.#read(brokerId, hosted, from)
+      hosted.log.compaction.inheritDeleteHorizon(Math.min(deleteHorizon, to))
       // The other replica has compacted meanwhile: its later batches do not fit the earlier ones.
-      if (baseOffsetOf(batches[0]!) < from && from > held.localStart) throw new NotAtPeer(brokerId)
-      yield* await partsIn(held, { from, to }, batches)
+      if (baseOffsetOf(batches[0]!) < from && from > hosted.localStart) throw new NotAtPeer(brokerId)
+      yield* await partsIn(hosted, { from, to }, batches)
       from = lastOffsetOf(batches.at(-1)!) + 1
     }
   }
@@ -99,10 +99,12 @@ export class PeerRecords {
    * Resolves with the offsets of this batch whose records consumers get from another replica. Throws
    * {@link NotAtPeer} if that replica does not know how the batch's transaction has ended.
    */
-  async visibleOffsets(brokerId: number, held: HeldPartition, own: Buffer): Promise<number[]> {
+  async visibleOffsets(brokerId: number, hosted: HostedPartition, own: Buffer): Promise<number[]> {
     const { baseOffset, lastOffset, leaderEpoch, producerId } = headerOf(own)
-    const offset = Math.max(baseOffset, held.localStart)
-    const { batches, aborted } = await this.#read(brokerId, held, offset, { isolationLevel: READ_COMMITTED })
+    const offset = Math.max(baseOffset, hosted.localStart)
+    const { batches, aborted } = await this.#read(brokerId, hosted, offset, {
+      isolationLevel: READ_COMMITTED,
+    })
     const batch = batches[0]!
     if (leaderEpochOf(batch) !== leaderEpoch) throw new NotAtPeer(brokerId)
     if (
@@ -116,16 +118,16 @@ export class PeerRecords {
   }
 
   /** Resolves with the log start offset of another replica; null: it does not answer. */
-  async startOf(brokerId: number, held: Pick<HeldPartition, 'topicId' | 'id'>): Promise<number | null> {
+  async startOf(brokerId: number, hosted: Pick<HostedPartition, 'topicId' | 'id'>): Promise<number | null> {
     // No log has this offset, so the answer names its start.
-    const refusal = await this.#read(brokerId, held, -1).catch((error: unknown) => error)
+    const refusal = await this.#read(brokerId, hosted, -1).catch((error: unknown) => error)
     return refusal instanceof NotAtPeer ? refusal.to : null
   }
 
   /** Reads sound batches that follow each other, from the one with this offset on: at least one. */
   async #read(
     brokerId: number,
-    { topicId, id }: Pick<HeldPartition, 'topicId' | 'id'>,
+    { topicId, id }: Pick<HostedPartition, 'topicId' | 'id'>,
     offset: number,
     { currentLeaderEpoch = -1, isolationLevel = 0 } = {},
   ): Promise<{ batches: Buffer[]; aborted: (typeof fetched)['abortedTransactions']; deleteHorizon: number }> {
@@ -154,32 +156,32 @@ export class PeerRecords {
 
 /** Reads records for another node. If they are damaged here too, `logStartOffset` says where the damage ends. */
 async function recordsFor(
-  held: HeldPartition | undefined,
+  hosted: HostedPartition | undefined,
   { fetchOffset: offset, currentLeaderEpoch, partitionMaxBytes }: Wanted,
   isolationLevel: number,
   clock: Clock,
 ): Promise<Partial<typeof fetched>> {
   const notNow = { errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
-  if (held === undefined) return notNow
-  if (offset < held.start) return { logStartOffset: held.start }
+  if (hosted === undefined) return notNow
+  if (offset < hosted.start) return { logStartOffset: hosted.start }
 
   const isStable = isolationLevel === READ_COMMITTED
   const upTo = isStable ? 'lastStableOffset' : currentLeaderEpoch < 0 ? 'highWatermark' : 'durableEnd'
   // The first batch is all that is needed to tell an outcome.
   const request = { offset, bytesMax: isStable ? 1 : partitionMaxBytes, upTo, passesGaps: true } as const
-  let found = await held.readNow(request)
+  let found = await hosted.readNow(request)
   // This request has a slot that commits need too. The other node asks again.
-  while (found.kind === 'later' && (await isLoadedSoon(found, clock))) found = await held.readNow(request)
+  while (found.kind === 'later' && (await isLoadedSoon(found, clock))) found = await hosted.readNow(request)
   if (found.kind === 'later') return notNow
   if (found.kind === 'outOfRange') return {}
   if (found.kind === 'records')
     return {
       records: found.batches,
       abortedTransactions: isStable ? abortedList(found.aborted) : null,
-      deleteHorizon: held.deleteHorizon,
+      deleteHorizon: hosted.deleteHorizon,
     }
 
-  const segment = held.log.damage.ranges.find(({ to }) => to > offset)
+  const segment = hosted.log.damage.ranges.find(({ to }) => to > offset)
   if (!(found.error instanceof DamagedRange) || segment === undefined) return notNow
   return { logStartOffset: Math.min(found.error.to, segment.to) }
 }
@@ -199,7 +201,7 @@ function unbroken(records: Buffer): Buffer[] {
 
 /** Returns what the batches have of the range. The first batch of a log keeps its deleted records. */
 function partsIn(
-  { localStart: start }: HeldPartition,
+  { localStart: start }: HostedPartition,
   { from, to }: Gap,
   batches: readonly Buffer[],
 ): Promise<Buffer[]> {

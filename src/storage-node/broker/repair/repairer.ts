@@ -4,8 +4,8 @@ import type { Gap } from '../../records/gaps.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
-import type { HeldPartition } from '../held-partition.ts'
-import { hasFilledGap, isAlike, mended, ownBatches, rangesToMend } from './mended.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
+import { hasFilledGap, isAlike, mended, ownBatches, rangesToRepair } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 
 /** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
@@ -22,7 +22,7 @@ export type RepairerParts = {
   /** True if the disk has space to rewrite segments. */
   readonly hasSpace: () => boolean
   /** Returns the replica of a partition; undefined: there is none here. */
-  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  readonly hosted: (topicId: string, partition: number) => HostedPartition | undefined
 }
 
 /**
@@ -31,9 +31,9 @@ export type RepairerParts = {
  */
 export class Repairer {
   readonly #parts: RepairerParts
-  readonly #due = new Set<HeldPartition>()
+  readonly #due = new Set<HostedPartition>()
   /** Replicas that could not be repaired. They are due again after a while. */
-  readonly #unrepaired = new Set<HeldPartition>()
+  readonly #unrepaired = new Set<HostedPartition>()
   #isWorking = false
   #isStopped = false
   #againMs = AGAIN_MS_MIN
@@ -48,48 +48,49 @@ export class Repairer {
     this.#timer?.cancel()
   }
 
-  damaged(held: HeldPartition): void {
-    if (!this.#unrepaired.has(held)) this.#againMs = AGAIN_MS_MIN
-    this.#due.add(held)
+  damaged(hosted: HostedPartition): void {
+    if (!this.#unrepaired.has(hosted)) this.#againMs = AGAIN_MS_MIN
+    this.#due.add(hosted)
     if (!this.#isWorking) void this.#work()
   }
 
   async #work(): Promise<void> {
     this.#isWorking = true
-    for (const held of this.#due) {
-      this.#due.delete(held)
-      this.#unrepaired.delete(held)
-      await this.#parts.rewrites.beforeCompactions(() => this.#mend(held))
+    for (const hosted of this.#due) {
+      this.#due.delete(hosted)
+      this.#unrepaired.delete(hosted)
+      await this.#parts.rewrites.beforeCompactions(() => this.#mend(hosted))
     }
     this.#isWorking = false
 
     this.#tryAgainLater()
   }
 
-  async #mend(held: HeldPartition): Promise<void> {
+  async #mend(hosted: HostedPartition): Promise<void> {
     // The replica may have moved away meanwhile.
-    if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) return
-    this.#parts.rewrites.closeGaps(held.log)
-    for (const range of rangesToMend(this.#parts.clusterView.image, held)) await this.#repair(held, range)
-    if (held.log.damage.isDamaged && (await this.#deleteAsOthers(held))) this.#due.add(held)
-    if (held.log.damage.isDamaged) this.#unrepaired.add(held)
+    if (this.#isStopped || this.#parts.hosted(hosted.topicId, hosted.id) !== hosted) return
+    this.#parts.rewrites.closeGaps(hosted.log)
+    for (const range of rangesToRepair(this.#parts.clusterView.image, hosted))
+      await this.#repair(hosted, range)
+    if (hosted.log.damage.isDamaged && (await this.#deleteAsOthers(hosted))) this.#due.add(hosted)
+    if (hosted.log.damage.isDamaged) this.#unrepaired.add(hosted)
   }
 
   /**
    * A new leader may have records that its predecessor deleted. No other replica can give these back, and nobody
    * needs them: so it deletes as far as an in-sync replica has. Resolves with whether it did.
    */
-  async #deleteAsOthers(held: HeldPartition): Promise<boolean> {
+  async #deleteAsOthers(hosted: HostedPartition): Promise<boolean> {
     const { clusterView, peerRecords } = this.#parts
-    const { isLeader, epoch, partition } = held.replica
+    const { isLeader, epoch, partition } = hosted.replica
     if (!isLeader) return false
     const others = membersOf(partition.replicas, partition.isr).filter(id => id !== clusterView.brokerId)
-    const starts = await Promise.all(others.map(id => peerRecords.startOf(id, held)))
+    const starts = await Promise.all(others.map(id => peerRecords.startOf(id, hosted)))
 
-    const start = Math.min(held.highWatermark, Math.max(0, ...starts.filter(one => one !== null)))
-    const stillLeads = !this.#isStopped && held.replica.isLeader && held.replica.epoch === epoch
-    if (!stillLeads || start <= held.start) return false
-    await held.deleteBefore(start)
+    const start = Math.min(hosted.highWatermark, Math.max(0, ...starts.filter(one => one !== null)))
+    const stillLeads = !this.#isStopped && hosted.replica.isLeader && hosted.replica.epoch === epoch
+    if (!stillLeads || start <= hosted.start) return false
+    await hosted.deleteBefore(start)
     return true
   }
 
@@ -99,29 +100,29 @@ export class Repairer {
 
     this.#timer = this.#parts.clock.timer(this.#againMs, () => {
       this.#againMs = Math.min(2 * this.#againMs, AGAIN_MS_MAX)
-      for (const held of [...this.#unrepaired]) this.damaged(held)
+      for (const hosted of [...this.#unrepaired]) this.damaged(hosted)
     })
   }
 
-  async #repair(held: HeldPartition, range: Gap): Promise<void> {
+  async #repair(hosted: HostedPartition, range: Gap): Promise<void> {
     const { clusterView, rewrites, peerRecords, events, hasSpace } = this.#parts
-    const hasSameBatches = isAlike(clusterView.image, held)
-    if (!hasSpace() || (!hasSameBatches && range.to > held.highWatermark)) return
+    const hasSameBatches = isAlike(clusterView.image, hosted)
+    if (!hasSpace() || (!hasSameBatches && range.to > hosted.highWatermark)) return
 
     const isSame = { isSame: true }
     if (
-      (await hasFilledGap(held, range)) &&
-      (await rewrites.repair(held.log, range, ownBatches(held, range), isSame))
+      (await hasFilledGap(hosted, range)) &&
+      (await rewrites.repair(hosted.log, range, ownBatches(hosted, range), isSame))
     )
       return
 
-    for (const brokerId of held.replica.partition.replicas) {
+    for (const brokerId of hosted.replica.partition.replicas) {
       if (brokerId === clusterView.brokerId || !clusterView.image.isActive(brokerId)) continue
       const batches = hasSameBatches
-        ? mended(held, range, lacking => peerRecords.same(brokerId, held, lacking))
-        : peerRecords.all(brokerId, held, range)
-      if (await rewrites.repair(held.log, range, batches, { isSame: hasSameBatches }))
-        return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
+        ? mended(hosted, range, lacking => peerRecords.same(brokerId, hosted, lacking))
+        : peerRecords.all(brokerId, hosted, range)
+      if (await rewrites.repair(hosted.log, range, batches, { isSame: hasSameBatches }))
+        return events.repaired({ topicId: hosted.topicId, partition: hosted.id, ...range, brokerId })
     }
   }
 }

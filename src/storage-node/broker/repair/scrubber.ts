@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 
 /** 4 MB/s: the disk has other work to do, and 1 TB is still read in three days. */
@@ -11,7 +11,7 @@ export type ScrubberParts = {
   /** Epoch milliseconds, by the clock of the records. */
   readonly now: () => number
   readonly limits: Pick<BrokerLimits, 'scrubFirstMs' | 'scrubEveryMs'>
-  readonly held: () => Iterable<HeldPartition>
+  readonly hosted: () => Iterable<HostedPartition>
 }
 
 /**
@@ -44,8 +44,8 @@ export class Scrubber {
 
   /** Reads the segments that were not checked since this time; left out: all. The checkpoint has these times, so a start loses no progress. */
   async runDueWork(since = Number.POSITIVE_INFINITY): Promise<void> {
-    for (const held of [...this.#parts.held()])
-      if (held.hasLog && !this.#isStopped) await held.log.damage.scrub(this.#pause, since)
+    for (const hosted of [...this.#parts.hosted()])
+      if (hosted.hasLog && !this.#isStopped) await hosted.log.damage.scrub(this.#pause, since)
   }
 
   readonly #pause = async (bytes: number): Promise<void> => {
@@ -53,7 +53,7 @@ export class Scrubber {
     if (this.#bytes < BYTES_AT_ONCE && !this.#isStopped) return
     this.#bytes = 0
     await new Promise<void>(resolve => {
-      // This never resolves after a stop: the round ends here.
+      // This never resolves after a stop: the scrub ends here.
       if (!this.#isStopped) this.#timer = this.#parts.clock.timer(PAUSE_MS, resolve)
     })
   }

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { IsrChange } from '../../../shared/metadata/commands/update-isr.ts'
 import type { IsrProposal } from '../../partition/replica.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 
 /** Proposals within this time go with one request. Refused ones are made again after `AGAIN_MS`. */
@@ -14,14 +14,14 @@ export type IsrKeeperParts = {
   readonly clock: Clock
   readonly limits: Pick<BrokerLimits, 'lagMs' | 'isrChangesMax'>
   /** Returns the partitions whose ISR may have to lose a member. */
-  readonly led: () => Iterable<HeldPartition>
+  readonly led: () => Iterable<HostedPartition>
 }
 
 /** Keeps the ISRs of partitions that this node leads: adds followers that have caught up, and removes those that lag. */
 export class IsrKeeper {
   readonly #parts: IsrKeeperParts
   /** Partitions whose ISR may have to change. */
-  readonly #due = new Set<HeldPartition>()
+  readonly #due = new Set<HostedPartition>()
   #timer: Timer | null = null
   #lagTimer: Timer | null = null
   #isProposing = false
@@ -39,9 +39,9 @@ export class IsrKeeper {
   }
 
   /** Called when a follower has come nearer to the end of the log, or the metadata has another ISR. */
-  progressed(held: HeldPartition): void {
-    if (!held.replica.mayChangeIsr) return
-    this.#due.add(held)
+  progressed(hosted: HostedPartition): void {
+    if (!hosted.replica.mayChangeIsr) return
+    this.#due.add(hosted)
     this.#lookIn(PAUSE_MS)
   }
 
@@ -53,7 +53,7 @@ export class IsrKeeper {
   }
 
   #lookAtLag(): void {
-    for (const held of this.#parts.led()) if (held.end > held.highWatermark) this.#due.add(held)
+    for (const hosted of this.#parts.led()) if (hosted.end > hosted.highWatermark) this.#due.add(hosted)
     if (this.#due.size > 0) this.#lookIn(0)
   }
 
@@ -83,12 +83,12 @@ export class IsrKeeper {
   #changes(): IsrChange[] {
     const { clusterView, clock, limits } = this.#parts
     const changes: IsrChange[] = []
-    for (const held of this.#due) {
+    for (const hosted of this.#due) {
       if (changes.length === this.#parts.limits.isrChangesMax) break
-      const proposal = held.isrToPropose(clusterView, limits.lagMs, clock.monotonic())
-      const topic = clusterView.image.topicById(held.topicId)?.name
-      if (proposal !== null && topic !== undefined) changes.push(changeOf(topic, held, proposal))
-      else if (!held.replica.mayChangeIsr) this.#due.delete(held)
+      const proposal = hosted.isrToPropose(clusterView, limits.lagMs, clock.monotonic())
+      const topic = clusterView.image.topicById(hosted.topicId)?.name
+      if (proposal !== null && topic !== undefined) changes.push(changeOf(topic, hosted, proposal))
+      else if (!hosted.replica.mayChangeIsr) this.#due.delete(hosted)
     }
     return changes
   }
@@ -96,7 +96,7 @@ export class IsrKeeper {
 
 function changeOf(
   topic: string,
-  { topicId, id: partition }: HeldPartition,
+  { topicId, id: partition }: HostedPartition,
   { leaderEpoch, partitionEpoch, members: newIsr }: IsrProposal,
 ): IsrChange {
   return { topic, topicId, partition, leaderEpoch, partitionEpoch, newIsr }

@@ -20,21 +20,22 @@ import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
 import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
-import type { Fetcher, HeldPartition } from '../held-partition.ts'
+import type { Fetcher, HostedPartition } from '../hosted-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 import type { CopyLimit } from './copy-limit.ts'
 import { FETCH_VERSION, REPLICA_FETCH } from './replica-session.ts'
 
-/** The leader holds a request for this long while it has nothing new. */
-const WAIT_MS = 500
+/** The leader delays its response for up to this long while it has nothing new. */
+const FETCH_MAX_WAIT_MS = 500
 const TIMEOUT_MS = 10_000
-const RETRY_MS_MIN = 50
-const RETRY_MS_MAX = 1_000
-/** Time until the leader is asked again for a partition that could not be copied. */
-const AGAIN_MS = 1_000
+const RECONNECT_MS_MIN = 50
+const RECONNECT_MS_MAX = 1_000
+/** A partition that could not be replicated is fetched again after this backoff. */
+const FETCH_BACKOFF_MS = 1_000
 /**
- * A replica outside the ISR asks for so many times the bytes of a member. Under overload producers write exactly as fast as the members
- * copy, which is one full answer for each round trip. With the same size, and reads from the leader's disk, it would fall behind for ever.
+ * A replica outside the ISR fetches this many times the bytes that an in-sync replica does. Under overload,
+ * producers write exactly as fast as the ISR replicates, which is one full response per round trip. With the
+ * same fetch size, and with reads from the leader's disk, the replica would fall behind forever.
  */
 const CATCH_UP_FACTOR = 8
 
@@ -42,49 +43,58 @@ export type FetcherParts = {
   readonly dialer: SessionDialer
   readonly clock: Clock
   readonly limits: BrokerLimits
-  /** Limit for moves. */
+  /** Throttles the replication to replicas that a reassignment adds. */
   readonly limit: CopyLimit
   readonly events: ReplicationEvents
-  /** Address of the leader; null: it is not known now. */
+  /** Returns the address of the leader, or null if it is not known at the moment. */
   readonly url: () => string | null
-  /** This process, as it is registered. */
+  /** Returns the identity under which this process is registered, including its broker epoch. */
   readonly hello: () => Hello
-  /** Resolves when this node may copy more records. Null: it may now. */
+  /** Returns null if this node can accept more records now, or else a promise that resolves when it can. */
   readonly capacity: () => Promise<void> | null
 }
 
-/** A partition that is followed. `epoch`: the leader epoch. `told`: what the leader was told of it last. */
+/** The fetch state of one partition that this node follows. */
 type Followed = {
-  readonly held: HeldPartition
+  readonly hosted: HostedPartition
+  /** The partition is followed in this leader epoch. */
   epoch: number
-  told: { readonly epoch: number; readonly offset: number }
-  /** Set while a timer waits to name it again. */
+  /** These are the leader epoch and the fetch offset that were last sent to the leader. */
+  requested: { readonly epoch: number; readonly offset: number }
+  /** This is true while a backoff timer waits to fetch the partition again. */
   isRetrying?: boolean
 }
 
-type Answer = ReturnType<typeof readAnswer>
-type Fetched = Answer['topics'][number]['partitions'][number]
+type FetchResponse = ReturnType<typeof decodeFetchResponse>
+type PartitionData = FetchResponse['topics'][number]['partitions'][number]
 
 /**
- * Copies the records of all partitions that another node leads and this one follows, over one session. Each partition is *named* with its position,
- * the end of what is synced here, whenever that has moved. The leader answers with the partitions that have something new.
+ * Replicates all partitions that this node follows from one leader, over one session.
+ *
+ * Fetches are incremental: a request lists only the partitions whose fetch offset has changed, and the leader
+ * responds with the partitions that have something new. The fetch offset is the log end offset, and it is
+ * sent only once all records before it are synced to disk, because the leader takes it as an acknowledgement.
  */
 export class ReplicaFetcher implements Fetcher {
   readonly #leaderId: number
   readonly #parts: FetcherParts
   readonly #followed = new ByPartition<Followed>()
-  readonly #toName = new Set<Followed>()
-  /** Partitions that were given records which are not durable yet. */
-  readonly #settling = new Set<Followed>()
+  /** These partitions are waiting to be listed in a fetch request. */
+  readonly #fetchQueue = new Set<Followed>()
+  /** These partitions have received records that are not durable yet. */
+  readonly #awaitingSync = new Set<Followed>()
   #dialled: { readonly hello: Hello; close(reason: string): void } | null = null
   #session: Session | null = null
-  /** Requests that the leader has not answered. */
-  #asked = 0
-  #isDue = false
-  /** Falls to 1 when an answer does not come in time, as on a slow link, and doubles with each that takes less than half of that time. */
+  /** Counts the requests of this session to which the leader has not responded yet. */
+  #inFlightRequests = 0
+  #isFetchScheduled = false
+  /**
+   * The factor drops to 1 when a fetch fails or times out, as on a slow link. Each response that takes less
+   * than half of the timeout doubles it, up to {@link CATCH_UP_FACTOR}.
+   */
   #catchUpFactor = CATCH_UP_FACTOR
-  #retryMs = RETRY_MS_MIN
-  #retry: Timer | null = null
+  #reconnectBackoffMs = RECONNECT_MS_MIN
+  #reconnectTimer: Timer | null = null
   #isStopped = false
 
   constructor(leaderId: number, parts: FetcherParts) {
@@ -96,51 +106,54 @@ export class ReplicaFetcher implements Fetcher {
     return this.#followed.isEmpty
   }
 
-  /** Follows a partition from now on, or follows it in another leader epoch. */
-  follow(held: HeldPartition): void {
-    const before = this.#followed.get(held.topicId, held.id)
-    if (before?.epoch === held.replica.epoch) return
-    const followed = before ?? { held, epoch: 0, told: { epoch: -1, offset: 0 } }
-    followed.epoch = held.replica.epoch
-    this.#followed.set(held.topicId, held.id, followed)
-    this.#name(followed)
+  /** Starts to follow a partition, or continues to follow it in a new leader epoch. */
+  follow(hosted: HostedPartition): void {
+    const before = this.#followed.get(hosted.topicId, hosted.id)
+    if (before?.epoch === hosted.replica.epoch) return
+    const followed = before ?? { hosted, epoch: 0, requested: { epoch: -1, offset: 0 } }
+    followed.epoch = hosted.replica.epoch
+    this.#followed.set(hosted.topicId, hosted.id, followed)
+    this.#queueFetch(followed)
   }
 
-  forget(held: HeldPartition): void {
-    const followed = this.#followed.get(held.topicId, held.id)
+  forget(hosted: HostedPartition): void {
+    const followed = this.#followed.get(hosted.topicId, hosted.id)
     if (followed === undefined) return
-    this.#followed.delete(held.topicId, held.id)
-    this.#toName.delete(followed)
-    this.#settling.delete(followed)
-    this.#sendSoon()
+    this.#followed.delete(hosted.topicId, hosted.id)
+    this.#fetchQueue.delete(followed)
+    this.#awaitingSync.delete(followed)
+    this.#scheduleFetch()
   }
 
-  /** Called when all records that the partition has received are durable. */
-  synced(held: HeldPartition): void {
-    const followed = this.#followed.get(held.topicId, held.id)
+  /** Queues the partition for the next fetch, once the records that it has received are durable. */
+  synced(hosted: HostedPartition): void {
+    const followed = this.#followed.get(hosted.topicId, hosted.id)
     if (followed === undefined) return
-    this.#settling.delete(followed)
-    this.#name(followed)
+    this.#awaitingSync.delete(followed)
+    this.#queueFetch(followed)
   }
 
   stop(reason: string): void {
     this.#isStopped = true
-    this.#retry?.cancel()
+    this.#reconnectTimer?.cancel()
     this.#dialled?.close(reason)
   }
 
-  #name(followed: Followed): void {
-    this.#toName.add(followed)
-    this.#sendSoon()
+  #queueFetch(followed: Followed): void {
+    this.#fetchQueue.add(followed)
+    this.#scheduleFetch()
   }
 
-  /** Sends a request at the end of this turn of the event loop, with everything that becomes durable until then. */
-  readonly #sendSoon = (): void => {
-    if (this.#isDue || this.#isStopped) return
-    this.#isDue = true
+  /**
+   * Schedules a fetch for the end of this turn of the event loop, so that one request lists all partitions
+   * that become durable until then.
+   */
+  readonly #scheduleFetch = (): void => {
+    if (this.#isFetchScheduled || this.#isStopped) return
+    this.#isFetchScheduled = true
     this.#parts.clock.afterPending(() => {
-      this.#isDue = false
-      void this.#send()
+      this.#isFetchScheduled = false
+      void this.#maybeFetch()
     })
   }
 
@@ -148,8 +161,8 @@ export class ReplicaFetcher implements Fetcher {
 
   #dial(): void {
     const url = this.#parts.url()
-    if (this.#dialled !== null || this.#retry !== null || this.#isStopped || this.isIdle) return
-    if (url === null) return this.#retryLater()
+    if (this.#dialled !== null || this.#reconnectTimer !== null || this.#isStopped || this.isIdle) return
+    if (url === null) return this.#scheduleReconnect()
 
     const hello = this.#parts.hello()
     const dialled = { hello, close: (reason: string): void => dialling.close(reason) }
@@ -160,89 +173,105 @@ export class ReplicaFetcher implements Fetcher {
         if (this.#dialled !== dialled) return
         this.#session = session
         this.#parts.events.follows({ leaderId: this.#leaderId })
-        this.#sendSoon()
+        this.#scheduleFetch()
       },
       closed: reason => {
-        if (this.#dialled === dialled) this.#closed(reason)
+        if (this.#dialled === dialled) this.#handleSessionClosed(reason)
       },
     })
   }
 
-  /** Called when the session is closed. The leader has forgotten the positions of this node, so they are named again. */
-  #closed(reason: string): void {
+  /**
+   * Handles a closed session. The leader has forgotten the fetch offsets of this node, so the next session
+   * lists every partition again.
+   */
+  #handleSessionClosed(reason: string): void {
     if (this.#session !== null) this.#parts.events.leaderLost({ leaderId: this.#leaderId, reason })
     this.#dialled = null
     this.#session = null
-    this.#asked = 0
-    for (const followed of this.#followed) if (!this.#settling.has(followed)) this.#toName.add(followed)
-    this.#retryLater()
+    this.#inFlightRequests = 0
+    for (const followed of this.#followed)
+      if (!this.#awaitingSync.has(followed)) this.#fetchQueue.add(followed)
+    this.#scheduleReconnect()
   }
 
-  #retryLater(): void {
-    if (this.#isStopped || this.#retry !== null) return
-    this.#retry = this.#parts.clock.timer(this.#retryMs, () => {
-      this.#retry = null
+  #scheduleReconnect(): void {
+    if (this.#isStopped || this.#reconnectTimer !== null) return
+    this.#reconnectTimer = this.#parts.clock.timer(this.#reconnectBackoffMs, () => {
+      this.#reconnectTimer = null
       this.#dial()
     })
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX)
+    this.#reconnectBackoffMs = Math.min(2 * this.#reconnectBackoffMs, RECONNECT_MS_MAX)
   }
 
-  /** Names the partitions whose positions have moved. If none has moved, and none will soon, sends a request without names, and waits for news. */
-  async #send(): Promise<void> {
+  /**
+   * Sends a fetch for the partitions whose fetch offsets have changed. If there are none, no request is in
+   * flight and no partition waits for a sync, it sends a fetch without partitions, which waits at the leader
+   * for new records.
+   */
+  async #maybeFetch(): Promise<void> {
     const capacity = this.#parts.capacity()
     if (capacity !== null) await capacity
     const session = this.#session
     if (session === null) return this.#dial()
     if (this.#dialled!.hello.brokerEpoch !== this.#parts.hello().brokerEpoch)
       return this.#dialled!.close('this storage node registered again')
-    const named = this.#take()
-    if (named.length === 0 && (this.#asked > 0 || this.#settling.size > 0)) return
+    const listed = this.#takeFetchablePartitions()
+    if (listed.length === 0 && (this.#inFlightRequests > 0 || this.#awaitingSync.size > 0)) return
     if (this.isIdle) return
-    await this.#ask(session, named)
+    await this.#fetch(session, listed)
   }
 
-  /** Returns the partitions that the next request names. A partition whose last records are not durable yet is named later, when they are. */
-  #take(): Followed[] {
-    const named: Followed[] = []
-    for (const followed of this.#toName) {
-      if (named.length === this.#parts.limits.fetchPartitionsMax) break
-      const { held } = followed
-      if (this.#isHeldUp(held)) continue
-      this.#toName.delete(followed)
-      if (held.isTruncating) continue
-      if (held.durableEnd < held.end) this.#settling.add(followed)
-      else if (lostFrom(held) !== null) void this.#truncate(followed, lostFrom(held)!)
-      else named.push(followed)
+  /**
+   * Removes the partitions for the next request from the queue, and returns them. A partition whose last
+   * records are not durable yet is queued again when they are. A partition that has lost records is truncated
+   * first.
+   */
+  #takeFetchablePartitions(): Followed[] {
+    const listed: Followed[] = []
+    for (const followed of this.#fetchQueue) {
+      if (listed.length === this.#parts.limits.fetchPartitionsMax) break
+      const { hosted } = followed
+      if (this.#deferIfThrottled(hosted)) continue
+      this.#fetchQueue.delete(followed)
+      if (hosted.isTruncating) continue
+      if (hosted.durableEnd < hosted.end) this.#awaitingSync.add(followed)
+      else if (firstLostOffset(hosted) !== null) void this.#truncate(followed, firstLostOffset(hosted)!)
+      else listed.push(followed)
     }
-    return named
+    return listed
   }
 
-  /** True: moves have copied as much as they may. The partition is named later. */
-  #isHeldUp(held: HeldPartition): boolean {
+  /**
+   * Returns true if the partition is being reassigned to this node and the throttle is used up. In that case
+   * it arranges another fetch for when the throttle allows one.
+   */
+  #deferIfThrottled(hosted: HostedPartition): boolean {
     const { limit } = this.#parts
-    if (!limit.isReached || !isMovedHere(held)) return false
-    limit.awaitFree(this.#sendSoon)
+    if (!limit.isReached || !isReassignedHere(hosted)) return false
+    limit.awaitFree(this.#scheduleFetch)
     return true
   }
 
-  async #ask(session: Session, named: readonly Followed[]): Promise<void> {
-    this.#asked += 1
-    for (const followed of named) followed.told = { epoch: followed.epoch, offset: followed.held.end }
+  async #fetch(session: Session, listed: readonly Followed[]): Promise<void> {
+    this.#inFlightRequests += 1
+    for (const followed of listed) followed.requested = { epoch: followed.epoch, offset: followed.hosted.end }
     const { clock, limits } = this.#parts
-    const askedAt = clock.monotonic()
+    const sentAt = clock.monotonic()
     const timeoutMs = timeoutOf(clock, TIMEOUT_MS)
     try {
-      const request = requestOf(named, limits.fetchBytes, this.#bytesFor)
+      const request = encodeFetchRequest(listed, limits.fetchBytes, this.#partitionMaxBytes)
       const { body } = await session.request(REPLICA_FETCH, request, timeoutMs)
       if (this.#session !== session) return
-      this.#asked -= 1
-      if (clock.monotonic() - askedAt < timeoutMs / 2)
+      this.#inFlightRequests -= 1
+      if (clock.monotonic() - sentAt < timeoutMs / 2)
         this.#catchUpFactor = Math.min(2 * this.#catchUpFactor, CATCH_UP_FACTOR)
-      // Not when the session opens: a leader that refuses this node closes it only then.
-      this.#retryMs = RETRY_MS_MIN
-      this.#took(readAnswer(body as Buffer))
+      // The backoff is reset here and not when the session opens, because a leader that refuses this node
+      // closes the session only after it has opened.
+      this.#reconnectBackoffMs = RECONNECT_MS_MIN
+      this.#processFetchResponse(decodeFetchResponse(body as Buffer))
       pool.release(body as Buffer)
-      this.#sendSoon()
+      this.#scheduleFetch()
     } catch (error) {
       if (this.#session !== session) return
       this.#catchUpFactor = 1
@@ -250,197 +279,243 @@ export class ReplicaFetcher implements Fetcher {
     }
   }
 
-  readonly #bytesFor = (held: HeldPartition): number => {
+  readonly #partitionMaxBytes = (hosted: HostedPartition): number => {
     const { limits, limit } = this.#parts
-    const { partition, brokerId } = held.replica
+    const { partition, brokerId } = hosted.replica
     const isInSync = membersOf(partition.replicas, partition.isr).includes(brokerId)
-    // A throttled move is meant to be slow, and even.
+    // A throttled reassignment is meant to be slow and steady, so it does not get the larger fetch size.
     const catchesUp = !isInSync && !(limit.isSet && awaitedReplicas(partition).includes(brokerId))
     return limits.fetchPartitionBytes * (catchesUp ? this.#catchUpFactor : 1)
   }
 
-  // Records.
+  // Fetch responses.
 
-  #took({ topics }: Answer): void {
+  #processFetchResponse({ topics }: FetchResponse): void {
     for (const { topicId, partitions } of topics)
       for (const fetched of partitions) {
         const followed = this.#followed.get(topicId, fetched.partitionIndex)
-        // An answer is of no use if the leader or the end of the log has changed since the request.
-        if (followed === undefined || followed.held.isTruncating) continue
-        const { held, told } = followed
-        const isOfNow = fetched.currentLeader.leaderEpoch === told.epoch && held.replica.epoch === told.epoch
-        if (isOfNow && held.end === told.offset) this.#takeOne(followed, fetched)
+        // A response is ignored if the leader epoch or the log end offset has changed since the request.
+        if (followed === undefined || followed.hosted.isTruncating) continue
+        const { hosted, requested } = followed
+        const isCurrentEpoch =
+          fetched.currentLeader.leaderEpoch === requested.epoch && hosted.replica.epoch === requested.epoch
+        if (isCurrentEpoch && hosted.end === requested.offset) this.#processPartitionData(followed, fetched)
       }
   }
 
-  #takeOne(followed: Followed, fetched: Fetched): void {
+  #processPartitionData(followed: Followed, fetched: PartitionData): void {
     const { errorCode, divergingEpoch, records, highWatermark, logStartOffset, deleteHorizon } = fetched
-    const { held } = followed
+    const { hosted } = followed
     if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
-      return void this.#settle(followed, held.beginAt(logStartOffset))
+      return void this.#fetchAfter(followed, hosted.beginAt(logStartOffset))
     if (errorCode === KAFKA_ERRORS.OFFSET_MOVED_TO_TIERED_STORAGE)
-      return void this.#resume(followed, logStartOffset)
-    if (errorCode !== KAFKA_ERRORS.NONE) return this.#askAgain(followed, `error code ${errorCode}`)
-    if (divergingEpoch.endOffset >= 0) return void this.#truncate(followed, endInCommon(held, divergingEpoch))
-    if (isStale(held, deleteHorizon)) return this.#copyAnew(followed, fetched)
+      return void this.#resumeFromRemoteLog(followed, logStartOffset)
+    if (errorCode !== KAFKA_ERRORS.NONE) return this.#retryPartition(followed, `error code ${errorCode}`)
+    if (divergingEpoch.endOffset >= 0)
+      return void this.#truncate(followed, truncationOffset(hosted, divergingEpoch))
+    if (hasMissedDeletions(hosted, deleteHorizon)) return this.#discardLog(followed, fetched)
 
-    held.learned(highWatermark)
+    hosted.learned(highWatermark)
     const bytes = records[0] ?? Buffer.alloc(0)
-    if (isMovedHere(held)) this.#parts.limit.count(bytes.length)
-    if (isForLongerLog(held, bytes, fetched.gapFrom)) return
-    if (isInside(held, bytes)) return void this.#goBack(followed, baseOffsetOf(bytes))
+    if (isReassignedHere(hosted)) this.#parts.limit.count(bytes.length)
+    if (predatesTruncation(hosted, bytes, fetched.gapFrom)) return
+    if (overlapsLogEnd(hosted, bytes)) return void this.#truncateOverlap(followed, baseOffsetOf(bytes))
 
-    if (bytes.length > 0) held.log.compaction.copiesFrom(deleteHorizon)
-    const fault = replicate(held, bytes, followed.epoch)
-    if (held.hasLog) held.log.compaction.inheritDeleteHorizon(deleteHorizon)
-    if (logStartOffset > held.start && logStartOffset <= held.end) void this.#delete(followed, logStartOffset)
-    if (fault !== null) this.#askAgain(followed, fault)
-    else if (held.end > followed.told.offset) this.#settling.add(followed)
+    if (bytes.length > 0) hosted.log.compaction.copiesFrom(deleteHorizon)
+    const fault = appendAsFollower(hosted, bytes, followed.epoch)
+    if (hosted.hasLog) hosted.log.compaction.inheritDeleteHorizon(deleteHorizon)
+    if (logStartOffset > hosted.start && logStartOffset <= hosted.end)
+      void this.#advanceLogStartOffset(followed, logStartOffset)
+    if (fault !== null) this.#retryPartition(followed, fault)
+    else if (hosted.end > followed.requested.offset) this.#awaitingSync.add(followed)
   }
 
-  /** Goes on where the bucket ends. So a new replica copies only what is not uploaded yet. */
-  async #resume(followed: Followed, logStart: number): Promise<void> {
-    const { held, epoch } = followed
-    const { end } = held
-    if (held.tier === null || (held.tierRow?.end ?? 0) <= end)
-      return this.#askAgain(
+  /**
+   * Handles OFFSET_MOVED_TO_TIERED_STORAGE by restarting the local log at the end of the remote log. A new
+   * replica therefore fetches only the records that are not uploaded yet.
+   */
+  async #resumeFromRemoteLog(followed: Followed, logStart: number): Promise<void> {
+    const { hosted, epoch } = followed
+    const { end } = hosted
+    if (hosted.tier === null || (hosted.tierRow?.end ?? 0) <= end)
+      return this.#retryPartition(
         followed,
         'the leader has evicted these records, and this node does not know of their upload yet',
       )
     try {
-      await held.tier.resume(
+      await hosted.tier.resume(
         logStart,
-        () => held.fetcher === this && held.leaderEpoch === epoch && held.end === end,
+        () => hosted.fetcher === this && hosted.leaderEpoch === epoch && hosted.end === end,
       )
-      this.synced(held)
+      this.synced(hosted)
     } catch (error) {
       if (!(error instanceof UnreadableRecords)) throw error
-      this.#askAgain(followed, error.message)
+      this.#retryPartition(followed, error.message)
     }
   }
 
-  /** Deletes records as the leader did. Tells the present leader when that is done: a client may wait for it. */
-  async #delete({ held }: Followed, before: number): Promise<void> {
-    await held.deleteBefore(before)
-    held.fetcher?.synced(held)
+  /**
+   * Raises the log start offset to that of the leader. Afterwards it reports the new offset to the current
+   * leader with a fetch, because a DeleteRecords request may be waiting for it.
+   */
+  async #advanceLogStartOffset({ hosted }: Followed, before: number): Promise<void> {
+    await hosted.deleteBefore(before)
+    hosted.fetcher?.synced(hosted)
   }
 
-  #askAgain(followed: Followed, reason: string): void {
-    const { topicId, id } = followed.held
+  #retryPartition(followed: Followed, reason: string): void {
+    const { topicId, id } = followed.hosted
     this.#parts.events.notCopied({ leaderId: this.#leaderId, topicId, partition: id, reason })
-    // A timer for each error would add one more loop of requests, for as long as the fault lasts.
+    // A partition has one timer at most. Otherwise each error would add another loop of requests, for as long
+    // as the fault lasts.
     if (followed.isRetrying) return
     followed.isRetrying = true
-    this.#parts.clock.timer(AGAIN_MS, () => {
+    this.#parts.clock.timer(FETCH_BACKOFF_MS, () => {
       followed.isRetrying = false
-      if (this.#followed.get(topicId, id) === followed) this.#name(followed)
+      if (this.#followed.get(topicId, id) === followed) this.#queueFetch(followed)
     })
   }
 
   /**
-   * Cuts this log where one of its batches begins, and copies everything from there again. The leader has compacted these records, and its batches begin
-   * at other offsets. This replica is not in sync: it lacks some of these records, which were committed before they were compacted.
+   * Handles a fetched batch that overlaps the log end offset. This happens when the leader has compacted
+   * these records, so that its batches begin at other offsets. The log is truncated at a boundary of its own
+   * batches, and everything from there is fetched again.
+   *
+   * This replica is not in sync: it lacks some of these records, which were committed before they were
+   * compacted.
    */
-  #goBack(followed: Followed, offset: number): Promise<void> {
-    return this.#truncate(followed, Math.max(offset, followed.held.localStart))
+  #truncateOverlap(followed: Followed, offset: number): Promise<void> {
+    return this.#truncate(followed, Math.max(offset, followed.hosted.localStart))
   }
 
-  /** Discards a {@link isStale} log. That waits while the leader has damage: this log may have the last copy of those records. */
-  #copyAnew(followed: Followed, { deleteHorizon, isDamaged }: Fetched): void {
-    const { held } = followed
+  /**
+   * Discards a log that has missed deletions ({@link hasMissedDeletions}), so that all of it is fetched
+   * again. This is postponed while the leader has damaged records, because this log may have their last copy.
+   */
+  #discardLog(followed: Followed, { deleteHorizon, isDamaged }: PartitionData): void {
+    const { hosted } = followed
     if (isDamaged)
-      return this.#askAgain(
+      return this.#retryPartition(
         followed,
         'this replica has missed deletions and must be copied again, which waits until the damaged records of the leader are repaired or given up',
       )
-    this.#parts.events.copiedAnew({ topicId: held.topicId, partition: held.id, end: held.end, deleteHorizon })
-    // Not at its start: a transaction may be open from before that.
-    void this.#settle(followed, held.truncate(0))
+    this.#parts.events.copiedAgain({
+      topicId: hosted.topicId,
+      partition: hosted.id,
+      end: hosted.end,
+      deleteHorizon,
+    })
+    // The log is truncated to 0 and not to its start offset, because a transaction that began before the
+    // start offset may still be open.
+    void this.#fetchAfter(followed, hosted.truncate(0))
   }
 
   #truncate(followed: Followed, offset: number): Promise<void> {
-    const { held } = followed
-    this.#parts.events.cut({ topicId: held.topicId, partition: held.id, from: held.end, to: offset })
-    return this.#settle(followed, held.truncate(offset))
+    const { hosted } = followed
+    this.#parts.events.cut({ topicId: hosted.topicId, partition: hosted.id, from: hosted.end, to: offset })
+    return this.#fetchAfter(followed, hosted.truncate(offset))
   }
 
-  /** Waits for work on one partition. It may take long: the others are copied meanwhile. */
-  async #settle(followed: Followed, work: Promise<void>): Promise<void> {
+  /**
+   * Fetches a partition again when an operation on its log has finished. The operation may take long, and the
+   * other partitions are replicated meanwhile.
+   */
+  async #fetchAfter(followed: Followed, work: Promise<void>): Promise<void> {
     await work
-    this.synced(followed.held)
+    this.synced(followed.hosted)
   }
-}
-
-/** Returns the offset of the first lost record that the leader may still have; null: there is none. The replica copies everything from there again. */
-function lostFrom(held: HeldPartition): number | null {
-  return held.hasLog ? held.log.gaps.ownFrom : null
 }
 
 /**
- * True if the leader has removed tombstones or markers that this log has not got, and may need. Compaction waits for
- * every replica, so this takes a disk that was not the replica's then: an old copy, or a volume that was away.
- *
- * A replica that may be elected has all committed records, and is never discarded.
+ * Returns the offset of the first record that this replica has lost and the leader may still have, or null if
+ * there is none. The replica fetches everything from that offset again.
  */
-function isStale(held: HeldPartition, deleteHorizon: number): boolean {
-  if (!held.hasLog || !held.log.compaction.missesDeletions(deleteHorizon)) return false
-  const { replicas, isr, elr } = held.replica.partition
-  return !membersOf(replicas, isr | elr).includes(held.replica.brokerId)
+function firstLostOffset(hosted: HostedPartition): number | null {
+  return hosted.hasLog ? hosted.log.gaps.ownFrom : null
 }
 
-function isMovedHere(held: HeldPartition): boolean {
-  return held.isMovedTo(held.replica.brokerId, held.end)
+/**
+ * Returns true if the leader has removed tombstones or transaction markers that this log has not received and
+ * may need. Compaction waits for every replica before it removes those, so this happens only with a disk that
+ * did not belong to the replica at that time, such as an old copy or a volume that was detached.
+ *
+ * A replica in the ISR or among the eligible leader replicas (ELR) has all committed records, and is never
+ * discarded.
+ */
+function hasMissedDeletions(hosted: HostedPartition, deleteHorizon: number): boolean {
+  if (!hosted.hasLog || !hosted.log.compaction.missesDeletions(deleteHorizon)) return false
+  const { replicas, isr, elr } = hosted.replica.partition
+  return !membersOf(replicas, isr | elr).includes(hosted.replica.brokerId)
 }
 
-/** Returns the offset from which on the logs of leader and follower differ, as far as that is known. It may take several requests to find it (KIP-279). */
-function endInCommon(
-  held: HeldPartition,
+function isReassignedHere(hosted: HostedPartition): boolean {
+  return hosted.isMovedTo(hosted.replica.brokerId, hosted.end)
+}
+
+/**
+ * Returns the offset at which this log diverges from the leader's, as far as the diverging epoch of one
+ * response shows. It may take several fetches to find the final offset (KIP-279).
+ */
+function truncationOffset(
+  hosted: HostedPartition,
   leader: { readonly epoch: number; readonly endOffset: number },
 ): number {
-  const own = held.endOfEpoch(leader.epoch)
+  const own = hosted.endOfEpoch(leader.epoch)
   return own === null ? 0 : Math.min(leader.endOffset, own.end)
 }
 
-/** True if the records answer a position from before a cut. They begin behind the end of the log, and the leader has no gap there. */
-function isForLongerLog({ end }: HeldPartition, records: Buffer, gapFrom: number): boolean {
+/**
+ * Returns true if the records respond to a fetch that was sent before a truncation. Such records begin after
+ * the log end offset, although the leader reports no gap there.
+ */
+function predatesTruncation({ end }: HostedPartition, records: Buffer, gapFrom: number): boolean {
   return records.length >= BATCH_HEADER_BYTES && baseOffsetOf(records) > end && gapFrom !== end
 }
 
-/** True if the first batch overlaps the end of the log. Always false for an empty log, which can take such a batch. */
-function isInside(held: HeldPartition, records: Buffer): boolean {
-  const { localStart: start, end } = held
-  const isWhole = records.length >= BATCH_HEADER_BYTES
+/**
+ * Returns true if the first batch begins before the log end offset and extends past it. It returns false for
+ * an empty log, which can accept such a batch.
+ */
+function overlapsLogEnd(hosted: HostedPartition, records: Buffer): boolean {
+  const { localStart: start, end } = hosted
+  const hasHeader = records.length >= BATCH_HEADER_BYTES
   return (
-    isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end && (start < end || held.bytes > 0)
+    hasHeader &&
+    baseOffsetOf(records) < end &&
+    lastOffsetOf(records) >= end &&
+    (start < end || hosted.bytes > 0)
   )
 }
 
-/** Appends whole batches that follow what is here. Null: all is well; else what is wrong with the next one. */
-function replicate(held: HeldPartition, records: Buffer, epoch: number): string | null {
+/**
+ * Appends the fetched batches that continue the log. Returns null on success, or else the reason why the next
+ * batch was rejected.
+ */
+function appendAsFollower(hosted: HostedPartition, records: Buffer, epoch: number): string | null {
   for (let at = 0; at + BATCH_LENGTH_END <= records.length;) {
     const bytes = batchBytes(records, at)
     const batch = records.subarray(at, at + bytes)
-    if (!isSound(batch)) return `the batch at offset ${held.end} is damaged`
+    if (!isSound(batch)) return `the batch at offset ${hosted.end} is damaged`
     const base = baseOffsetOf(batch)
-    // The partition was named twice, and so the batch came twice.
-    if (base <= held.end && !held.log.continues(batch)) return null
+    // The batch is a duplicate, because two requests listed the partition.
+    if (base <= hosted.end && !hosted.log.continues(batch)) return null
     if (leaderEpochOf(batch) > epoch) return `epoch ${leaderEpochOf(batch)} came in epoch ${epoch}`
 
-    if (base > held.end) held.log.skipTo(base)
-    held.log.replicate(batch)
+    if (base > hosted.end) hosted.log.skipTo(base)
+    hosted.log.replicate(batch)
     at += bytes
   }
   return null
 }
 
-function requestOf(
-  named: readonly Followed[],
+function encodeFetchRequest(
+  listed: readonly Followed[],
   maxBytes: number,
-  bytesFor: (held: HeldPartition) => number,
+  maxBytesFor: (hosted: HostedPartition) => number,
 ): Buffer {
   const topics = new Map<string, Followed[]>()
-  for (const followed of named) {
-    const { topicId } = followed.held
+  for (const followed of listed) {
+    const { topicId } = followed.hosted
     const same = topics.get(topicId)
     if (same === undefined) topics.set(topicId, [followed])
     else same.push(followed)
@@ -450,29 +525,29 @@ function requestOf(
   fetch.request(FETCH_VERSION).write(writer, {
     ...plainFetch,
     sessionEpoch: 0,
-    maxWaitMs: WAIT_MS,
+    maxWaitMs: FETCH_MAX_WAIT_MS,
     minBytes: 1,
     maxBytes,
     topics: Array.from(topics, ([topicId, partitions]) => ({
       name: '',
       topicId,
-      partitions: partitions.map(followed => wantedOf(followed, bytesFor(followed.held))),
+      partitions: partitions.map(followed => toFetchPartition(followed, maxBytesFor(followed.hosted))),
     })),
   })
   return Buffer.concat(writer.finish())
 }
 
-function wantedOf({ held, told }: Followed, partitionMaxBytes: number) {
+function toFetchPartition({ hosted, requested }: Followed, partitionMaxBytes: number) {
   return {
-    partition: held.id,
-    currentLeaderEpoch: told.epoch,
-    fetchOffset: told.offset,
-    lastFetchedEpoch: held.lastEpoch ?? -1,
-    logStartOffset: held.durableStart,
+    partition: hosted.id,
+    currentLeaderEpoch: requested.epoch,
+    fetchOffset: requested.offset,
+    lastFetchedEpoch: hosted.lastEpoch ?? -1,
+    logStartOffset: hosted.durableStart,
     partitionMaxBytes,
   }
 }
 
-function readAnswer(body: Buffer) {
+function decodeFetchResponse(body: Buffer) {
   return fetch.response(FETCH_VERSION).read(new WireReader(body))
 }

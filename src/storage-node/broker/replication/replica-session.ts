@@ -9,7 +9,7 @@ import { WireReader } from '../../../shared/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
 import type { Member } from '../../partition/replica.ts'
 import { ByPartition } from '../by-partition.ts'
-import type { Follower, HeldPartition } from '../held-partition.ts'
+import type { Follower, HostedPartition } from '../hosted-partition.ts'
 import { isUnreadable } from '../partition-reads.ts'
 import type { CopyLimit } from './copy-limit.ts'
 
@@ -27,9 +27,9 @@ export type ReplicaSessionParts = {
   /** Limit for moves. */
   readonly limit: CopyLimit
   /** Undefined: this node has no such replica, or does not know of it yet. */
-  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  readonly hosted: (topicId: string, partition: number) => HostedPartition | undefined
   /** Called when a follower that was not in sync may be now. */
-  readonly progressed: (held: HeldPartition) => void
+  readonly progressed: (hosted: HostedPartition) => void
 }
 
 /**
@@ -89,11 +89,11 @@ export class ReplicaSession {
   /** Tells the high watermark by itself if no records have come for a while. Otherwise it goes with the records. */
   #tellCommitted(): void {
     for (const position of this.#untold)
-      if (position.held!.highWatermark > position.committed) this.#ready.add(position)
+      if (position.hosted!.highWatermark > position.committed) this.#ready.add(position)
   }
 
   #forget(position: Position): void {
-    position.held?.awaitNoMore(position)
+    position.hosted?.awaitNoMore(position)
     this.#parts.limit.awaitNoMore(position.hasMore)
     this.#ready.delete(position)
     this.#untold.delete(position)
@@ -101,27 +101,27 @@ export class ReplicaSession {
   }
 
   #judge(position: Position): void {
-    const { follower, clock, held: find, progressed } = this.#parts
+    const { follower, clock, hosted: find, progressed } = this.#parts
     const { topicId, wanted } = position
-    const held = find(topicId, wanted.partition)
+    const hosted = find(topicId, wanted.partition)
     const isKnown =
-      held?.replica.isLeader === true &&
-      held.replica.epoch === wanted.currentLeaderEpoch &&
-      held.replica.partition.replicas.includes(follower.brokerId)
+      hosted?.replica.isLeader === true &&
+      hosted.replica.epoch === wanted.currentLeaderEpoch &&
+      hosted.replica.partition.replicas.includes(follower.brokerId)
     if (!isKnown) return void this.#unknown.add(position)
 
     this.#unknown.delete(position)
-    position.held = held
-    if (wanted.fetchOffset < held.localStart || divergence(held, wanted) !== null)
+    position.hosted = hosted
+    if (wanted.fetchOffset < hosted.localStart || divergence(hosted, wanted) !== null)
       return this.#isReady(position)
 
-    held.heard(follower, wanted.fetchOffset, clock.monotonic())
-    held.followerBeginsAt(follower.brokerId, wanted.logStartOffset)
-    progressed(held)
+    hosted.heard(follower, wanted.fetchOffset, clock.monotonic())
+    hosted.followerBeginsAt(follower.brokerId, wanted.logStartOffset)
+    progressed(hosted)
 
     const { fetchOffset, logStartOffset } = wanted
-    if (held.end > fetchOffset || held.start > logStartOffset) this.#isReady(position)
-    else held.awaitMore(position)
+    if (hosted.end > fetchOffset || hosted.start > logStartOffset) this.#isReady(position)
+    else hosted.awaitMore(position)
     this.#untold.add(position)
   }
 
@@ -166,7 +166,7 @@ export class ReplicaSession {
   }
 
   #catchesUp(position: Position): boolean {
-    const { replicas, isr } = position.held!.replica.partition
+    const { replicas, isr } = position.hosted!.replica.partition
     const { follower, limit } = this.#parts
     return !membersOf(replicas, isr).includes(follower.brokerId) && !(limit.isSet && this.#isMoved(position))
   }
@@ -179,7 +179,7 @@ export class ReplicaSession {
       // Another request may have answered or replaced it meanwhile.
       if (!this.#ready.delete(position) || this.#isHeldUp(position)) continue
 
-      const { end } = position.held!
+      const { end } = position.hosted!
       const allowed = Math.min(left, position.wanted.partitionMaxBytes)
       const one = await (this.#isMoved(position)
         ? this.#readWithinLimit(position, allowed, loan)
@@ -190,8 +190,8 @@ export class ReplicaSession {
       position.committed = one.highWatermark
       if (one.highWatermark === end) this.#untold.delete(position)
       // The answer had no records. If some came meanwhile, they are told next.
-      if (isEmptyAnswer(one) && position.held!.end > end) this.#isReady(position)
-      else if (isEmptyAnswer(one)) position.held!.awaitMore(position)
+      if (isEmptyAnswer(one) && position.hosted!.end > end) this.#isReady(position)
+      else if (isEmptyAnswer(one)) position.hosted!.awaitMore(position)
 
       left -= bytesOf(one)
     }
@@ -209,8 +209,8 @@ export class ReplicaSession {
     }
   }
 
-  #isMoved({ held, wanted }: Position): boolean {
-    return held!.isMovedTo(this.#parts.follower.brokerId, wanted.fetchOffset)
+  #isMoved({ hosted, wanted }: Position): boolean {
+    return hosted!.isMovedTo(this.#parts.follower.brokerId, wanted.fetchOffset)
   }
 
   /** True: moves have copied as much as they may. The position is ready again later. */
@@ -227,7 +227,7 @@ class Position implements Follower {
   readonly topicId: string
   readonly wanted: Wanted
   readonly hasMore: () => void
-  held: HeldPartition | null = null
+  hosted: HostedPartition | null = null
   /** The high watermark that the follower was told; -1: none. */
   committed = -1
 
@@ -246,25 +246,25 @@ type Found = { readonly topicId: string; readonly partition: typeof fetched }
 
 /** Reads records for a follower. Null: this node leads no more in the epoch in which it was asked. */
 async function read(
-  { held, wanted }: Position,
+  { hosted, wanted }: Position,
   bytesMax: number,
   loan: Loan,
 ): Promise<typeof fetched | null> {
   const { partition, currentLeaderEpoch, fetchOffset } = wanted
-  const isOver = (): boolean => !held!.replica.isLeader || held!.replica.epoch !== currentLeaderEpoch
+  const isOver = (): boolean => !hosted!.replica.isLeader || hosted!.replica.epoch !== currentLeaderEpoch
   if (isOver()) return null
 
-  const { highWatermark } = held!
-  const state = { highWatermark, lastStableOffset: highWatermark, logStartOffset: held!.start }
-  // The follower may have named the partition anew in another epoch by now: it is told which epoch this is about.
-  const currentLeader = { leaderId: held!.replica.brokerId, leaderEpoch: currentLeaderEpoch }
+  const { highWatermark } = hosted!
+  const state = { highWatermark, lastStableOffset: highWatermark, logStartOffset: hosted!.start }
+  // The follower may have named the partition again in another epoch by now: it is told which epoch this is about.
+  const currentLeader = { leaderId: hosted!.replica.brokerId, leaderEpoch: currentLeaderEpoch }
   const answer = { ...fetched, ...state, currentLeader, partitionIndex: partition }
 
-  if (fetchOffset < held!.localStart) return notHere(answer, fetchOffset, held!)
-  const divergingEpoch = divergence(held!, wanted)
+  if (fetchOffset < hosted!.localStart) return notHere(answer, fetchOffset, hosted!)
+  const divergingEpoch = divergence(hosted!, wanted)
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
 
-  const found = await held!.readLocal({
+  const found = await hosted!.readLocal({
     offset: fetchOffset,
     bytesMax,
     upTo: 'logEnd',
@@ -272,14 +272,14 @@ async function read(
     lending: { loan },
   })
   if (isOver()) return null
-  if (found.kind === 'outOfRange') return notHere(answer, fetchOffset, held!)
+  if (found.kind === 'outOfRange') return notHere(answer, fetchOffset, hosted!)
   if (isUnreadable(found)) return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
 
   const records = found.batches
   const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
   // The horizon is taken after the read: a compaction may have replaced the segment meanwhile.
-  const { deleteHorizon } = held!
-  const isDamaged = fetchOffset < deleteHorizon && held!.isDamaged
+  const { deleteHorizon } = hosted!
+  const isDamaged = fetchOffset < deleteHorizon && hosted!.isDamaged
   return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1, deleteHorizon, isDamaged }
 }
 
@@ -290,7 +290,7 @@ function bytesOf({ records }: typeof fetched): number {
 function notHere(
   answer: typeof fetched,
   offset: number,
-  { start, localStart, tier }: HeldPartition,
+  { start, localStart, tier }: HostedPartition,
 ): typeof fetched {
   const isTiered = start <= offset && offset < localStart
   if (isTiered) tier?.followerResumes()
@@ -306,10 +306,10 @@ function isEmptyAnswer({ errorCode, divergingEpoch, records }: typeof fetched): 
 const NOTHING_IN_COMMON = { epoch: -1, endOffset: 0 }
 
 /** Returns where the epoch of the follower's last record ends here, if the two logs differ; null: they do not. */
-function divergence(held: HeldPartition, { lastFetchedEpoch, fetchOffset }: Wanted) {
+function divergence(hosted: HostedPartition, { lastFetchedEpoch, fetchOffset }: Wanted) {
   // An empty log has no epochs: it is only known where it goes on.
-  if (lastFetchedEpoch < 0) return fetchOffset > held.end ? NOTHING_IN_COMMON : null
-  const here = held.endOfEpoch(lastFetchedEpoch)
+  if (lastFetchedEpoch < 0) return fetchOffset > hosted.end ? NOTHING_IN_COMMON : null
+  const here = hosted.endOfEpoch(lastFetchedEpoch)
   if (here === null) return NOTHING_IN_COMMON
   return here.epoch === lastFetchedEpoch && here.end >= fetchOffset
     ? null

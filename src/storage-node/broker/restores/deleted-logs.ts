@@ -17,7 +17,7 @@ export type DeletionNote = LogOwner & DeletedLog & { readonly recoveredAt: numbe
  * Notes how far a log went when this node deleted it, after a move or with its topic. If the other volumes of a restore are from before
  * that, no snapshot has its records, and only this note knows that they existed.
  *
- * The file has a line of JSON for each note. A disk that cannot take it holds up no deletion, which may be what makes room.
+ * The file has a line of JSON for each note. A disk that cannot take it holds up no deletion, which may be what makes space.
  */
 export class DeletedLogs {
   readonly #disk: Disk

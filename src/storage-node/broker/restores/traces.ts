@@ -26,11 +26,11 @@ export function tracesOf(
     if (row === undefined) return []
     const partition = image.partition(row)
     const owner = { topicId: partition.topicId, partition: partition.id }
-    const held = replicas.of(owner.topicId, owner.partition)
-    const kept = held?.hasLog ? undefined : keptLogs.of(owner)
+    const hosted = replicas.of(owner.topicId, owner.partition)
+    const kept = hosted?.hasLog ? undefined : keptLogs.of(owner)
     const deleted = deletedLogs.of(owner)
     const wasReplica = rollbackNote.wasReplica(partition)
-    const search = held?.tier?.search.state
+    const search = hosted?.tier?.search.state
     const trace = {
       ...(kept && { kept: { end: kept.end, epoch: kept.lastEpoch } }),
       ...(deleted && { deleted }),

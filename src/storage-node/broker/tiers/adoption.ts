@@ -7,7 +7,7 @@ import { folderOf, type ListedSegment, nameIn, newestFirst } from '../../tiers/k
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { clusterFoldersOf, ownerOf, type TierParts } from './tier-parts.ts'
 
 const CANDIDATES_AT_ONCE = 256
@@ -19,15 +19,15 @@ export function epochAt(epochs: readonly EpochStart[], offset: number): number |
 }
 
 /** True if the log has, or had, all records of the tier. After a clean election it always does. */
-export function agrees(held: HeldPartition, { start, end, lastEpoch }: TierRow): boolean {
-  if (held.end < end) return false
-  return Math.max(start, held.start) >= end || held.epochAt(end - 1) === lastEpoch
+export function agrees(hosted: HostedPartition, { start, end, lastEpoch }: TierRow): boolean {
+  if (hosted.end < end) return false
+  return Math.max(start, hosted.start) >= end || hosted.epochAt(end - 1) === lastEpoch
 }
 
 /** True if the log has another record than the segment at the last offset that both have. */
-export function contradicts(held: HeldPartition, { span, epochs }: Footer): boolean {
-  const at = Math.min(held.end, span.to) - 1
-  const here = held.epochAt(at)
+export function contradicts(hosted: HostedPartition, { span, epochs }: Footer): boolean {
+  const at = Math.min(hosted.end, span.to) - 1
+  const here = hosted.epochAt(at)
   const there = epochAt(epochs, at)
   return here !== null && there !== null && here !== there
 }
@@ -40,10 +40,10 @@ export function inheritedIn(row: TierRow, formerFolders: readonly string[]): Rec
 }
 
 /** Returns the offset up to which the log has the records of a tier with these leader epochs. They are all committed. */
-export function commonEnd(held: HeldPartition, epochs: readonly EpochStart[], tierEnd: number): number {
+export function commonEnd(hosted: HostedPartition, epochs: readonly EpochStart[], tierEnd: number): number {
   const ends = epochs.map(({ epoch }, i) => {
-    const here = held.endOfEpoch(epoch)
-    const isShared = here?.epoch === epoch && held.epochAt(here.end - 1) === epoch
+    const here = hosted.endOfEpoch(epoch)
+    const isShared = here?.epoch === epoch && hosted.epochAt(here.end - 1) === epoch
     return isShared ? Math.min(here.end, epochs[i + 1]?.start ?? tierEnd, tierEnd) : 0
   })
   return ends.reduce((most, end) => Math.max(most, end), 0)
@@ -55,7 +55,7 @@ export function commonEnd(held: HeldPartition, epochs: readonly EpochStart[], ti
  * may have records which the log lacks, unless it `mayBeLost`.
  */
 export async function newestSegment(
-  held: HeldPartition,
+  hosted: HostedPartition,
   row: TierRow,
   folder: string,
   store: TierStore,
@@ -68,10 +68,10 @@ export async function newestSegment(
   )
     for (const segment of some) {
       // A log of a later epoch has all of it that counts.
-      const isNeeded = !mayBeLost && (held.lastEpoch ?? -1) <= segment.leaderEpoch
+      const isNeeded = !mayBeLost && (hosted.lastEpoch ?? -1) <= segment.leaderEpoch
       const found = await (isNeeded ? open(segment, store) : opened(segment, store))
       if (found === null || found.footer.span.to < row.end) continue
-      if (!contradicts(held, found.footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch) return found
+      if (!contradicts(hosted, found.footer) || (hosted.lastEpoch ?? -1) <= segment.leaderEpoch) return found
     }
   return null
 }
@@ -100,22 +100,22 @@ async function successors(
  * `passed`: the keys of those that were looked at before, to which it adds.
  */
 export async function segmentAtLocalStart(
-  held: HeldPartition,
+  hosted: HostedPartition,
   row: TierRow,
   { store, clusterView }: TierParts,
   passed: Set<string>,
 ): Promise<FoundSegment | null> {
-  const offset = held.localStart - 1
+  const offset = hosted.localStart - 1
   for await (const folder of knownAndForgottenFolders(clusterView, store)) {
     const from = row.inherited?.[folder] ?? Math.max(0, row.number - SEALS_MAX)
     const fitting: (FoundSegment & { readonly name: ListedSegment })[] = []
-    for await (const name of store.list(folderOf(folder, ownerOf(held)), from)) {
+    for await (const name of store.list(folderOf(folder, ownerOf(hosted)), from)) {
       if (fitting.length > 0 && name.number > fitting[0]!.name.number) break
       const found = passed.has(name.key) ? null : await opened(name, store)
       if (found === null) continue
       const { span, epochs, chunks } = found.footer
       const hasIt = chunks.length > 0 && span.from <= offset && offset < span.to
-      if (hasIt && epochAt(epochs, offset) === held.epochAt(offset)) fitting.push({ ...found, name })
+      if (hasIt && epochAt(epochs, offset) === hosted.epochAt(offset)) fitting.push({ ...found, name })
       else passed.add(name.key)
     }
     // Of several objects with one number, the one that was uploaded last was committed.
@@ -127,7 +127,7 @@ export async function segmentAtLocalStart(
 /** Returns the first successor of the row's segments that has the record before `end`; if none has, the last one before that. */
 export async function segmentReaching(
   end: number,
-  held: HeldPartition,
+  hosted: HostedPartition,
   row: TierRow,
   { store, clusterView }: TierParts,
 ): Promise<FoundSegment | null> {
@@ -135,7 +135,7 @@ export async function segmentReaching(
   // Only the nearest original has gone on with this history.
   const isClone = adoptionOf(clusterView.image.cluster) !== 'own'
   const folder = isClone ? clusterView.image.cluster.tiers!.formerIds[0]! : clusterFoldersOf(clusterView)[0]!
-  for await (const name of store.list(folderOf(folder, ownerOf(held)), row.number + 1)) {
+  for await (const name of store.list(folderOf(folder, ownerOf(hosted)), row.number + 1)) {
     const found = await opened(name, store)
     // The original has deleted the wanted objects since. What it has written later is no part of the snapshots.
     if (found !== null && found.footer.span.from >= end) break

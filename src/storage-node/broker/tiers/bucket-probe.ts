@@ -34,9 +34,9 @@ export class BucketProbe {
     if (now - this.#probedAt < (hasFailed ? limits.retryMs : limits.probeMs)) return
     const sample = this.#all
       .values()
-      .find(({ servesFromBucket, held }) => servesFromBucket && held.tierRow !== null)
+      .find(({ servesFromBucket, hosted }) => servesFromBucket && hosted.tierRow !== null)
     if (sample === undefined) return
-    const last = sample.held.tierRow!.last!
+    const last = sample.hosted.tierRow!.last!
     this.#probedAt = now
     this.#failures = store.measures.failures
     // Single objects that are lost are found by the leader's search.

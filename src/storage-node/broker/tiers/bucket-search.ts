@@ -3,7 +3,7 @@ import type { TierRow } from '../../../shared/metadata/tier.ts'
 import type { LogTrace } from '../../../shared/protocol/rest/log-traces.ts'
 import type { EpochStart } from '../../records/leader-epochs.ts'
 import { UnreadableRecords } from '../../records/unreadable-records.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { segmentReaching } from './adoption.ts'
 import type { TierParts } from './tier-parts.ts'
 
@@ -19,13 +19,13 @@ type BucketSearchParts = TierParts & {
  * metadata's snapshot, by a broker that deleted its log before its own. The log goes on behind them, as if it had evicted them.
  */
 export class BucketSearch {
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #parts: BucketSearchParts
   #last: (SearchState & { readonly at: number }) | null = null
   #isRunning = false
 
-  constructor(held: HeldPartition, parts: BucketSearchParts) {
-    this.#held = held
+  constructor(hosted: HostedPartition, parts: BucketSearchParts) {
+    this.#hosted = hosted
     this.#parts = parts
   }
 
@@ -53,28 +53,29 @@ export class BucketSearch {
   }
 
   async #search(end: number): Promise<void> {
-    const held = this.#held
+    const hosted = this.#hosted
     const { store, tie, clusterView, events, sweeps, saveLocalRecords } = this.#parts
     await tie.refuseIfWrong()
-    const row = clusterView.image.tierOf(held.topicId, held.id)
-    const found = await sweeps.run(() => segmentReaching(end, held, row, this.#parts))
+    const row = clusterView.image.tierOf(hosted.topicId, hosted.id)
+    const found = await sweeps.run(() => segmentReaching(end, hosted, row, this.#parts))
     if (found === null) return
     const { key, span, logStart, epochs } = found.footer
     const producers = await store.part(key, found.footer.producers)
     // A log that is as long may end with records that were never committed.
-    if (span.to < Math.min(held.end + 1, end) || !this.#mayChange) return
+    if (span.to < Math.min(hosted.end + 1, end) || !this.#mayChange) return
     const start = Math.min(span.to, Math.max(logStart, row.start))
     await saveLocalRecords({ ...row, start, end: span.to, last: found.ref }, epochs)
     if (!this.#mayChange) return
-    await held.resume({ logStart: start, end: span.to, epochs, producers })
-    events.resumed({ topicId: held.topicId, partition: held.id, end: span.to })
+    await hosted.resume({ logStart: start, end: span.to, epochs, producers })
+    events.resumed({ topicId: hosted.topicId, partition: hosted.id, end: span.to })
   }
 
   get #mayChange(): boolean {
     const { clusterView, isStopped } = this.#parts
     const { image, brokerId } = clusterView
-    const row = image.topicById(this.#held.topicId)?.rows[this.#held.id]
-    if (row === undefined || isStopped() || this.#held.isTruncating || this.#held.tier?.isClosed) return false
+    const row = image.topicById(this.#hosted.topicId)?.rows[this.#hosted.id]
+    if (row === undefined || isStopped() || this.#hosted.isTruncating || this.#hosted.tier?.isClosed)
+      return false
     const partition = image.partition(row)
     return awaitsReplicas(image, partition) && partition.replicas.includes(brokerId)
   }

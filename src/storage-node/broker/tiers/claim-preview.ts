@@ -27,8 +27,8 @@ export async function previewClaim(
       total.bytes += bytes
     }
   }
-  const swept = partitions.flatMap(({ held, sweptRow: row }) =>
-    row === null ? [] : [{ owner: ownerOf(held), row }],
+  const swept = partitions.flatMap(({ hosted, sweptRow: row }) =>
+    row === null ? [] : [{ owner: ownerOf(hosted), row }],
   )
   if (swept.length + deleted.length > 0) await parts.tie.refuseIfWrong()
   await inParallel(swept, PARTITIONS_AT_ONCE, async ({ owner, row }) => {

@@ -7,7 +7,7 @@ import type { TieredEnd } from '../../records/tiered-end.ts'
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { SegmentUpload, type StableReader } from '../../tiers/segment-upload.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { isUnreadable, readLog } from '../partition-reads.ts'
 
 /** A footer has the producers that wrote last, up to this number. */
@@ -17,7 +17,7 @@ const PRODUCERS_MAX = 20_000
 export type LogState = Pick<TieredEnd, 'epochs' | 'producers'>
 
 export type UploadSource = {
-  readonly held: HeldPartition
+  readonly hosted: HostedPartition
   readonly store: TierStore
   /** Reads fail once it returns false. */
   readonly isCurrent: () => boolean
@@ -29,25 +29,25 @@ export type UploadSource = {
 
 /** Runs `work` with an empty upload that begins at `from`. */
 export function withUpload<T>(
-  { held, store, isCurrent, countsArrival, stableEnd = () => held.lastStableOffset }: UploadSource,
+  { hosted, store, isCurrent, countsArrival, stableEnd = () => hosted.lastStableOffset }: UploadSource,
   from: number,
   work: (upload: SegmentUpload) => Promise<T>,
 ): Promise<T> {
   const read: StableReader = async (offset, to, bytesMax, loan) => {
     const request = { offset, bytesMax, upTo: 'lastStableOffset', lending: { loan } } as const
-    const found = await readLog(held.log, request, stableEnd)
+    const found = await readLog(hosted.log, request, stableEnd)
     if (isUnreadable(found)) throw found.error
     const batches = found.kind === 'records' ? found.batches.filter(batch => baseOffsetOf(batch) < to) : []
     if (found.kind !== 'records' || batches.length === 0 || !isCurrent())
       throw new UnavailableRecords(`the log has changed at offset ${offset} during the upload`)
-    const arrivedAt = countsArrival ? held.log.arrivalOf(lastOffsetOf(batches.at(-1)!)) : undefined
+    const arrivedAt = countsArrival ? hosted.log.arrivalOf(lastOffsetOf(batches.at(-1)!)) : undefined
     return { batches, aborted: found.aborted, arrivedAt }
   }
   const sums = store.beginSums()
   return work(new SegmentUpload(from, read, sums)).finally(() => sums.close())
 }
 
-export function stateOfLog({ log }: HeldPartition, end: number): LogState {
+export function stateOfLog({ log }: HostedPartition, end: number): LogState {
   return stateBefore(end, log.epochs, packProducers(log.producers.all))
 }
 

@@ -3,7 +3,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { mergedRanges, rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
 import type { Replacements } from '../../tiers/replacements.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { awayText } from '../repair/away-text.ts'
 import { differences } from './differences.ts'
 import { ownerOf, type TierParts } from './tier-parts.ts'
@@ -16,20 +16,20 @@ export type LostObjectsParts = TierParts & {
 
 /** The records of a partition that the bucket has lost, as far as this node knows. Methods throw {@link UnreadableRecords}. */
 export class LostObjects {
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #parts: LostObjectsParts
   /** What a listing has not found, and what readers have failed at. Only a read finds an object that is there but damaged. */
   #missing: OffsetRange[] = []
   #met: OffsetRange[] = []
   #repairAt = 0
 
-  constructor(held: HeldPartition, parts: LostObjectsParts) {
-    this.#held = held
+  constructor(hosted: HostedPartition, parts: LostObjectsParts) {
+    this.#hosted = hosted
     this.#parts = parts
   }
 
   get #row(): TierRow {
-    return this.#parts.clusterView.image.tierOf(this.#held.topicId, this.#held.id)
+    return this.#parts.clusterView.image.tierOf(this.#hosted.topicId, this.#hosted.id)
   }
 
   /** Ascending, and without what has expired or was given up. */
@@ -39,7 +39,7 @@ export class LostObjects {
 
   #wanted(ranges: readonly OffsetRange[]): OffsetRange[] {
     const { start, end, givenUp } = this.#row
-    const kept = { from: Math.max(start, this.#held.start), to: Math.max(end, this.#held.localStart) }
+    const kept = { from: Math.max(start, this.#hosted.start), to: Math.max(end, this.#hosted.localStart) }
     return rangesWithout(rangesWithin(ranges, kept), givenUp)
   }
 
@@ -62,26 +62,26 @@ export class LostObjects {
   /** Returns whether any of them is news. */
   #report(ranges: readonly OffsetRange[], reason: string): boolean {
     const news = rangesWithout(this.#wanted(ranges), this.ranges)
-    for (const range of news) this.#parts.events.lost({ ...ownerOf(this.#held), ...range, reason })
+    for (const range of news) this.#parts.events.lost({ ...ownerOf(this.#hosted), ...range, reason })
     if (news.length > 0) this.#repairAt = 0
     return news.length > 0
   }
 
   /** Compares the list with the bucket, and so finds all that is missing. */
   async search(): Promise<void> {
-    const held = this.#held
+    const hosted = this.#hosted
     const row = this.#row
     await this.#parts.tie.refuseIfWrong()
     const missing: OffsetRange[] = []
     let reason = 'no object of the list has them'
-    for await (const one of differences(ownerOf(held), row, this.#parts)) {
+    for await (const one of differences(ownerOf(hosted), row, this.#parts)) {
       if (!('missing' in one)) continue
       if (missing.at(-1)?.to !== one.missing.from) missing.push(one.missing)
       else missing.push({ from: missing.pop()!.from, to: one.missing.to })
       reason = `objects such as ${one.key} are missing`
     }
     // A follower's leader may have these records on its disk.
-    if (held.isLeader) missing.push({ from: Math.max(row.end, row.droppedEnd), to: held.localStart })
+    if (hosted.isLeader) missing.push({ from: Math.max(row.end, row.droppedEnd), to: hosted.localStart })
     const lacking = await this.#parts.replacements.lacking(this.#wanted(missing))
     this.#report(lacking, reason)
     this.#met = rangesWithout(this.#met, lacking)
@@ -96,7 +96,7 @@ export class LostObjects {
     const { clusterView, expiryClock, limits } = this.#parts
     await this.search()
     await this.#lookAgain()
-    const others = this.#held.replica.partition.replicas.filter(id => id !== clusterView.brokerId)
+    const others = this.#hosted.replica.partition.replicas.filter(id => id !== clusterView.brokerId)
     let doubt: string | null = null
     for (const brokerId of [clusterView.brokerId, ...others]) {
       if (this.ranges.length === 0) break
@@ -116,7 +116,7 @@ export class LostObjects {
     if (!clusterView.image.isActive(brokerId)) return awayText(brokerId)
     while (!isStopped()) {
       const state = await peers.ask(brokerId, messages.reupload, {
-        ...ownerOf(this.#held),
+        ...ownerOf(this.#hosted),
         ranges: [...ranges],
       })
       if (state === null) return `broker ${brokerId} may have them, and does not answer`

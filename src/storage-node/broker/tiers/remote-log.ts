@@ -8,7 +8,7 @@ import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../
 import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
 import { SegmentTimes, type Times } from '../../tiers/segment-times.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import {
   asUnreadable,
   isUnreadable,
@@ -47,7 +47,7 @@ type Load = {
 
 /** The records of a replica that lie before its local start. */
 export class RemoteLog {
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #parts: RemoteLogParts
   #chunks: RemoteChunks
   /** Null: no group has stood in the bucket. */
@@ -59,8 +59,8 @@ export class RemoteLog {
   #begun = -1
   #outage: (TierFault & { readonly at: number }) | null = null
 
-  constructor(held: HeldPartition, parts: RemoteLogParts) {
-    this.#held = held
+  constructor(hosted: HostedPartition, parts: RemoteLogParts) {
+    this.#hosted = hosted
     this.#parts = parts
     this.#chunks = new RemoteChunks(parts)
   }
@@ -95,7 +95,7 @@ export class RemoteLog {
 
   /** True if the log has evicted records that the row does not list. */
   get hasUnlisted(): boolean {
-    const { start, localStart } = this.#held
+    const { start, localStart } = this.#hosted
     return Math.max(start, this.#row?.end ?? 0, this.#row?.droppedEnd ?? 0) < localStart
   }
 
@@ -163,11 +163,11 @@ export class RemoteLog {
   #known(request: ReadRequest): ReadResult | Promise<ReadResult> | null {
     const { offset } = request
     const row = this.#row
-    if (offset < Math.max(this.#held.start, row?.start ?? 0)) return { kind: 'outOfRange' }
+    if (offset < Math.max(this.#hosted.start, row?.start ?? 0)) return { kind: 'outOfRange' }
     if (row === null || offset >= row.end) return asUnreadable(unlisted())
     const lost = row.givenUp.find(({ from, to }) => from <= offset && offset < to)
     if (lost !== undefined)
-      return this.#standIn({ from: offset, to: Math.min(lost.to, this.#held.localStart) })
+      return this.#standIn({ from: offset, to: Math.min(lost.to, this.#hosted.localStart) })
     const chunk = this.#chunks.known(offset)
     return chunk === undefined ? null : this.#recordsIn(chunk, request, row)
   }
@@ -189,7 +189,7 @@ export class RemoteLog {
   }
 
   #recordsIn(chunk: LoadedChunk, { offset, bytesMax, upTo, lending }: ReadRequest, row: TierRow): ReadResult {
-    const end = Math.min(this.#held.offsetOf(upTo), chunk.to)
+    const end = Math.min(this.#hosted.offsetOf(upTo), chunk.to)
     const wanted = batchesIn(chunk).filter(
       batch => lastOffsetOf(batch) >= offset && lastOffsetOf(batch) < end,
     )
@@ -199,7 +199,8 @@ export class RemoteLog {
     if (first > (lending?.batchBytesMax ?? first)) throw new LargeBatch(first)
     const to = found.length === 0 ? offset : lastOffsetOf(found.at(-1)!) + 1
     if (offset === chunk.from) this.#begun = offset
-    if (to === chunk.to && this.#begun === chunk.from) this.#chunks.readAhead(row, to, this.#held.localStart)
+    if (to === chunk.to && this.#begun === chunk.from)
+      this.#chunks.readAhead(row, to, this.#hosted.localStart)
 
     // A copy, since a slow reader would keep the whole chunk in memory, past the cache.
     const copy = lending?.loan.take(bytes) ?? Buffer.allocUnsafe(bytes)
@@ -217,7 +218,7 @@ export class RemoteLog {
     const covered = {
       base,
       last: Math.min(to, base + COVERED_MAX) - 1,
-      leaderEpoch: this.#held.epochAt(base) ?? -1,
+      leaderEpoch: this.#hosted.epochAt(base) ?? -1,
     }
     const batch = await rewrittenBatch({ ...covered, latest: -1, codec: 0, mayHideMarker: true }, [])
     return { kind: 'records', batches: [batch], aborted: [] }
@@ -226,15 +227,15 @@ export class RemoteLog {
   /** Searches the bucket, and then the disk. It begins again if the local start has moved meanwhile. */
   async search(search: Search): Promise<TimeResult> {
     for (;;) {
-      const { start, localStart } = this.#held
+      const { start, localStart } = this.#hosted
       const found = await this.#search(search).catch(asUnreadable)
-      if (this.#held.localStart === localStart && (!isUnreadable(found) || this.#held.start === start))
+      if (this.#hosted.localStart === localStart && (!isUnreadable(found) || this.#hosted.start === start))
         return found
     }
   }
 
   async #search({ time, end, local, searcher }: Search): Promise<TimeResult> {
-    const { start, localStart } = this.#held
+    const { start, localStart } = this.#hosted
     if (start >= localStart) return local()
     const remote = <T>(search: (searched: Searched) => Promise<T>): Promise<T> => {
       if (!searcher.isWaiting()) throw new UnavailableRecords('the search was given up')

@@ -3,7 +3,7 @@ import type { OffsetRange } from '../../../shared/metadata/tier.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import { replacementKeyOf } from '../../tiers/keys.ts'
 import { rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { agrees, commonEnd } from './adoption.ts'
 import { withUpload } from './log-upload.ts'
 import { ownerOf, type TierParts } from './tier-parts.ts'
@@ -16,13 +16,13 @@ export type ReuploadState = { readonly isDone: boolean; readonly fault: string |
 
 /** Uploads records of one replica again, which the bucket has lost. It changes no row, so a follower can do it. */
 export class Reuploads {
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #parts: TierParts
   /** What a peer has asked for, until one has been told the outcome. */
   #asked: { readonly name: string; readonly fault: Promise<string | null> } | null = null
 
-  constructor(held: HeldPartition, parts: TierParts) {
-    this.#held = held
+  constructor(hosted: HostedPartition, parts: TierParts) {
+    this.#hosted = hosted
     this.#parts = parts
   }
 
@@ -53,23 +53,23 @@ export class Reuploads {
   }
 
   #stableOf(lost: readonly OffsetRange[]): OffsetRange[] {
-    const held = this.#held
-    if (!held.hasLog) return []
+    const hosted = this.#hosted
+    if (!hosted.hasLog) return []
     const onDisk = rangesWithout(
-      rangesWithin(lost, { from: held.localStart, to: held.end }),
-      held.log.damage.ranges,
+      rangesWithin(lost, { from: hosted.localStart, to: hosted.end }),
+      hosted.log.damage.ranges,
     )
-    const row = held.tierRow
+    const row = hosted.tierRow
     if (
       row !== null &&
-      agrees(held, row) &&
-      onDisk.some(({ to }) => Math.min(to, row.end) > held.lastStableOffset)
+      agrees(hosted, row) &&
+      onDisk.some(({ to }) => Math.min(to, row.end) > hosted.lastStableOffset)
     )
       throw new UnavailableRecords(
-        `broker ${held.brokerId} has the records, and has not heard yet that they are committed`,
+        `broker ${hosted.brokerId} has the records, and has not heard yet that they are committed`,
       )
     // Each replica has compacted by itself, so their batches differ.
-    return rangesWithin(onDisk, { from: held.log.compaction.end, to: this.#stableEnd() })
+    return rangesWithin(onDisk, { from: hosted.log.compaction.end, to: this.#stableEnd() })
   }
 
   /**
@@ -77,36 +77,40 @@ export class Reuploads {
    * shows what is committed. Without that, records on the disk would count as lost, and be given up.
    */
   #stableEnd(): number {
-    const held = this.#held
-    if (held.tier?.remote.row !== null) return held.lastStableOffset
-    const { end, lastEpoch } = this.#parts.clusterView.image.tierOf(held.topicId, held.id)
-    const tieredEnd = commonEnd(held, [{ epoch: lastEpoch, start: end - 1 }], end)
+    const hosted = this.#hosted
+    if (hosted.tier?.remote.row !== null) return hosted.lastStableOffset
+    const { end, lastEpoch } = this.#parts.clusterView.image.tierOf(hosted.topicId, hosted.id)
+    const tieredEnd = commonEnd(hosted, [{ epoch: lastEpoch, start: end - 1 }], end)
     // Their transactions had ended before the upload, but the markers may lie behind the row's end.
-    const decidedEnd = held.log.transactions.lastStableOffset(held.end)
-    return Math.max(held.lastStableOffset, Math.min(tieredEnd, decidedEnd))
+    const decidedEnd = hosted.log.transactions.lastStableOffset(hosted.end)
+    return Math.max(hosted.lastStableOffset, Math.min(tieredEnd, decidedEnd))
   }
 
   /** Returns the offset at which the object ends. */
   async #uploadOne({ from, to }: OffsetRange): Promise<number> {
     const { store, tie, limits, expiryClock, uuid, events, isStopped } = this.#parts
-    const held = this.#held
-    const { log, leaderEpoch } = held
+    const hosted = this.#hosted
+    const { log, leaderEpoch } = hosted
     const { number } = log
-    const folder = await tie.folderOf(ownerOf(held))
-    const isCurrent = (): boolean => log.number === number && !held.isTruncating && !isStopped()
-    return withUpload({ held, store, isCurrent, stableEnd: () => this.#stableEnd() }, from, async upload => {
-      await upload.fill(to, limits, expiryClock.epoch())
-      const range = { from, to: upload.span.to }
-      const key = replacementKeyOf(folder, { ...range, leaderEpoch }, uuid())
-      const epochs = log.epochs.filter(({ start }) => start < range.to)
-      const { body } = await upload.seal(
-        { key, number: 0 },
-        { logStart: held.start, epochs, earlier: [] },
-        Buffer.alloc(0),
-      )
-      await store.write(key, body)
-      events.replaced({ ...ownerOf(held), ...range })
-      return range.to
-    })
+    const folder = await tie.folderOf(ownerOf(hosted))
+    const isCurrent = (): boolean => log.number === number && !hosted.isTruncating && !isStopped()
+    return withUpload(
+      { hosted, store, isCurrent, stableEnd: () => this.#stableEnd() },
+      from,
+      async upload => {
+        await upload.fill(to, limits, expiryClock.epoch())
+        const range = { from, to: upload.span.to }
+        const key = replacementKeyOf(folder, { ...range, leaderEpoch }, uuid())
+        const epochs = log.epochs.filter(({ start }) => start < range.to)
+        const { body } = await upload.seal(
+          { key, number: 0 },
+          { logStart: hosted.start, epochs, earlier: [] },
+          Buffer.alloc(0),
+        )
+        await store.write(key, body)
+        events.replaced({ ...ownerOf(hosted), ...range })
+        return range.to
+      },
+    )
   }
 }

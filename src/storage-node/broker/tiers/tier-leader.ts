@@ -9,7 +9,7 @@ import { mergedRanges } from '../../tiers/offset-ranges.ts'
 import { nullIfDamaged, SegmentTree } from '../../tiers/segment-tree.ts'
 import type { SegmentUpload } from '../../tiers/segment-upload.ts'
 import { DamagedObject } from '../../tiers/tier-store.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import {
   agrees,
   epochAt,
@@ -30,25 +30,25 @@ const NO_STATE: LogState = { epochs: [], producers: Buffer.alloc(0) }
  */
 export class TierLeader {
   readonly epoch: number
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #parts: TierParts
   /** Objects in which {@link extend} has not found what it looks for. */
   readonly #passed = new Set<string>()
   #attempts = 0
 
-  constructor(held: HeldPartition, parts: TierParts) {
-    this.epoch = held.leaderEpoch
-    this.#held = held
+  constructor(hosted: HostedPartition, parts: TierParts) {
+    this.epoch = hosted.leaderEpoch
+    this.#hosted = hosted
     this.#parts = parts
   }
 
   get #row(): TierRow {
-    return this.#parts.clusterView.image.tierOf(this.#held.topicId, this.#held.id)
+    return this.#parts.clusterView.image.tierOf(this.#hosted.topicId, this.#hosted.id)
   }
 
   get #isCurrent(): boolean {
     const { clusterView, isStopped } = this.#parts
-    const row = clusterView.image.topicById(this.#held.topicId)?.rows[this.#held.id]
+    const row = clusterView.image.topicById(this.#hosted.topicId)?.rows[this.#hosted.id]
     const partition = row === undefined ? null : clusterView.image.partition(row)
     return (
       clusterView.serves &&
@@ -72,11 +72,11 @@ export class TierLeader {
   async #append(row: TierRow, fill: (upload: SegmentUpload) => Promise<void>): Promise<void> {
     const { store, tie } = this.#parts
     await tie.require()
-    const start = Math.max(row.start, this.#held.start)
+    const start = Math.max(row.start, this.#hosted.start)
     await this.#withUpload(Math.max(row.end, start), async upload => {
       await fill(upload)
       if (!this.#isCurrent) return
-      const state = stateOfLog(this.#held, upload.span.to)
+      const state = stateOfLog(this.#hosted, upload.span.to)
       const { bytes, records } =
         start === row.start ? row : await new SegmentTree(store, { ...row, start }).totals()
       await this.#add(row, { ...row, start, bytes, records }, upload, state)
@@ -85,10 +85,10 @@ export class TierLeader {
 
   #withUpload(from: number, work: (upload: SegmentUpload) => Promise<void>): Promise<void> {
     const { image } = this.#parts.clusterView
-    const config = image.configOf(image.topicById(this.#held.topicId) ?? { config: {} })
+    const config = image.configOf(image.topicById(this.#hosted.topicId) ?? { config: {} })
     const countsArrival = retentionCountsArrival(image.cluster, config)
     return withUpload(
-      { held: this.#held, store: this.#parts.store, countsArrival, isCurrent: () => this.#isCurrent },
+      { hosted: this.#hosted, store: this.#parts.store, countsArrival, isCurrent: () => this.#isCurrent },
       from,
       work,
     )
@@ -114,10 +114,10 @@ export class TierLeader {
   /** Makes the list reach to the local start, by a segment that the row does not know. False: the bucket has none. */
   async extend(row: TierRow): Promise<boolean> {
     await this.#parts.tie.refuseIfWrong()
-    const end = this.#held.localStart
-    const found = await segmentAtLocalStart(this.#held, row, this.#parts, this.#passed)
+    const end = this.#hosted.localStart
+    const found = await segmentAtLocalStart(this.#hosted, row, this.#parts, this.#passed)
     if (found === null) return false
-    if (end !== this.#held.localStart) return true
+    if (end !== this.#hosted.localStart) return true
 
     const { ref } = found
     const folder = clusterFolderIn(ref.key)
@@ -140,8 +140,8 @@ export class TierLeader {
     const own = await tie.require()
     const { formerIds } = clusterView.image.cluster.tiers ?? NO_TIERS
     const folder = where === 'own' ? own : formerIds[0]!
-    const objects = folderOf(folder, ownerOf(this.#held))
-    const found = await newestSegment(this.#held, row, objects, store, givesUpLast).catch(error =>
+    const objects = folderOf(folder, ownerOf(this.#hosted))
+    const found = await newestSegment(this.#hosted, row, objects, store, givesUpLast).catch(error =>
       this.#waitFor(error),
     )
     // What it adopts is no longer newer than the snapshot, and so must outlast `--delete-newer`.
@@ -170,7 +170,7 @@ export class TierLeader {
 
   /** Makes sure that the last footer has the state at the row's end. It may be lost, or go on with records of a clone's original. */
   async seal(row: TierRow, givesUpLast: boolean): Promise<void> {
-    const footer = await this.#lastFooter(row, givesUpLast || agrees(this.#held, row))
+    const footer = await this.#lastFooter(row, givesUpLast || agrees(this.#hosted, row))
     const isUsable =
       footer?.span.to === row.end &&
       (await this.#parts.store.part(footer.key, footer.producers).catch(nullIfDamaged))
@@ -188,7 +188,7 @@ export class TierLeader {
   /** Throws the error. To that of a lost object it adds what an operator can do. */
   #waitFor(error: unknown): never {
     if (!(error instanceof DamagedObject)) throw error
-    const name = `${this.#parts.clusterView.image.topicById(this.#held.topicId)?.name}-${this.#held.id}`
+    const name = `${this.#parts.clusterView.image.topicById(this.#hosted.topicId)?.name}-${this.#hosted.id}`
     throw new DamagedObject(
       `it waits for its last object. Put that back, or go on without it by ${commandLine('topic damage', [name], { '--give-up': true })}. ${error.message}`,
     )
@@ -201,7 +201,7 @@ export class TierLeader {
       footer && (await this.#parts.store.part(footer.key, footer.producers).catch(nullIfDamaged))
     if (producers && footer.span.to === end) return { epochs: footer.epochs, producers }
     if (end === 0) return NO_STATE
-    if (agrees(this.#held, row)) return stateOfLog(this.#held, end)
+    if (agrees(this.#hosted, row)) return stateOfLog(this.#hosted, end)
     return stateBefore(
       end,
       footer?.epochs ?? [{ epoch: lastEpoch, start: end - 1 }],
@@ -243,7 +243,7 @@ export class TierLeader {
     assert(from === Math.max(next.start, next.end), 'a segment begins where the list ends')
     const number = next.number + 1
     const name = { number, leaderEpoch: this.epoch, attempt: ++this.#attempts }
-    const key = keyOf(await tie.folderOf(ownerOf(this.#held)), name, uuid())
+    const key = keyOf(await tie.folderOf(ownerOf(this.#hosted)), name, uuid())
     const earlier = await new SegmentTree(store, next).listBefore(number, limits.groupSize)
     const { ref, body } = await upload.seal(
       { key, number },
@@ -283,7 +283,7 @@ export class TierLeader {
     }
     const isKnown = (): boolean => !this.#isCurrent || this.#row.version !== version
     while (!isKnown()) {
-      await controller.commitTier({ ...ownerOf(this.#held), leaderEpoch: this.epoch, tier, ...how })
+      await controller.commitTier({ ...ownerOf(this.#hosted), leaderEpoch: this.epoch, tier, ...how })
       await waitForMetadata(isKnown, COMMIT_AGAIN_MS)
     }
   }

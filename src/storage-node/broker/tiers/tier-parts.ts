@@ -6,7 +6,7 @@ import type { LogOwner } from '../../records/records-parts.ts'
 import { folderOf } from '../../tiers/keys.ts'
 import type { RemoteParts } from '../../tiers/remote-chunks.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { Peers } from '../peers.ts'
 import type { BucketTie } from './bucket-tie.ts'
 
@@ -65,6 +65,6 @@ export function foldersOf(clusterView: ClusterView, owner: LogOwner): string[] {
   return clusterFoldersOf(clusterView).map(folder => folderOf(folder, owner))
 }
 
-export function ownerOf({ topicId, id }: Pick<HeldPartition, 'topicId' | 'id'>): LogOwner {
+export function ownerOf({ topicId, id }: Pick<HostedPartition, 'topicId' | 'id'>): LogOwner {
   return { topicId, partition: id }
 }

@@ -15,6 +15,7 @@ export type ReplicaView = {
   readonly adoption: Adoption | null
   /** True if the log has, or had, all records of the row. */
   readonly agrees: boolean
+  /** The log start offset. */
   readonly start: number
   readonly localStart: number
   readonly compactedEnd: number

@@ -7,7 +7,7 @@ import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-
 import { mergedRanges, rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
 import { Replacements } from '../../tiers/replacements.ts'
 import { DamagedObject } from '../../tiers/tier-store.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import { agrees, commonEnd, contradicts } from './adoption.ts'
 import { BucketSearch } from './bucket-search.ts'
 import { Duties, type TierFault } from './duties.ts'
@@ -40,7 +40,7 @@ type Occasion = {
 
 /** What one replica does for the tier of its partition. `tier-steps.ts` decides, and this carries it out. */
 export class TieredPartition {
-  readonly held: HeldPartition
+  readonly hosted: HostedPartition
   readonly remote: RemoteLog
   readonly reuploads: Reuploads
   readonly search: BucketSearch
@@ -55,12 +55,12 @@ export class TieredPartition {
   #needsSeal = false
   #isClosed = false
 
-  constructor(held: HeldPartition, parts: TierParts) {
+  constructor(hosted: HostedPartition, parts: TierParts) {
     const { store, clusterView, expiryClock, limits, events } = parts
-    const owner = ownerOf(held)
-    this.held = held
+    const owner = ownerOf(hosted)
+    this.hosted = hosted
     this.#parts = parts
-    this.#expiry = new Expiry(held, store)
+    this.#expiry = new Expiry(hosted, store)
     this.#sweeps = new PartitionSweeps(owner, parts)
     this.#duties = new Duties({
       expiryClock,
@@ -70,16 +70,20 @@ export class TieredPartition {
     const replacements = new Replacements({
       store,
       folders: () => foldersOf(clusterView, owner),
-      fits: footer => !contradicts(held, footer),
+      fits: footer => !contradicts(hosted, footer),
     })
     this.#replacements = replacements
-    this.reuploads = new Reuploads(held, parts)
-    this.search = new BucketSearch(held, {
+    this.reuploads = new Reuploads(hosted, parts)
+    this.search = new BucketSearch(hosted, {
       ...parts,
       saveLocalRecords: (row, epochs) => this.#saveLocalRecords(row, epochs),
     })
-    this.#lost = new LostObjects(held, { ...parts, replacements, probe: offset => this.remote.probe(offset) })
-    this.remote = new RemoteLog(held, {
+    this.#lost = new LostObjects(hosted, {
+      ...parts,
+      replacements,
+      probe: offset => this.remote.probe(offset),
+    })
+    this.remote = new RemoteLog(hosted, {
       ...parts,
       replacements,
       unavailable: reason => events.failed({ ...owner, reason }),
@@ -113,7 +117,7 @@ export class TieredPartition {
 
   /** True if consumers need the bucket to read this partition from its start, and this node serves them. */
   get servesFromBucket(): boolean {
-    return this.held.isLeader && this.held.start < this.held.localStart
+    return this.hosted.isLeader && this.hosted.start < this.hosted.localStart
   }
 
   /** The offsets that the bucket has lost, as far as this node knows. */
@@ -123,21 +127,21 @@ export class TieredPartition {
 
   /** In a clone, what its original has uploaded after the snapshot. Only the leader knows. */
   get newer(): ObjectCount | null {
-    return this.held.isLeader && this.#sweeps.newer.objects > 0 ? this.#sweeps.newer : null
+    return this.hosted.isLeader && this.#sweeps.newer.objects > 0 ? this.#sweeps.newer : null
   }
 
   get lag(): UploadLag {
-    const { held } = this
-    const from = Math.max(this.remote.row?.end ?? 0, held.start)
-    const to = held.lastStableOffset
-    if (!held.isLeader || !takesUploads(this.#config) || from >= to) return { bytes: 0, ms: 0 }
-    return { bytes: Math.max(1, held.bytesFrom(from) - held.bytesFrom(to)), ms: held.heldForMs(from) }
+    const { hosted } = this
+    const from = Math.max(this.remote.row?.end ?? 0, hosted.start)
+    const to = hosted.lastStableOffset
+    if (!hosted.isLeader || !takesUploads(this.#config) || from >= to) return { bytes: 0, ms: 0 }
+    return { bytes: Math.max(1, hosted.bytesFrom(from) - hosted.bytesFrom(to)), ms: hosted.heldForMs(from) }
   }
 
   get #role(): ReplicaView['role'] {
-    if (!this.isOn || this.held.replica.partition.leader !== this.#parts.clusterView.brokerId)
+    if (!this.isOn || this.hosted.replica.partition.leader !== this.#parts.clusterView.brokerId)
       return 'follower'
-    return this.held.isLeader ? 'leader' : 'elected'
+    return this.hosted.isLeader ? 'leader' : 'elected'
   }
 
   /** Takes new metadata. Returns whether the replica may begin to lead. */
@@ -146,16 +150,16 @@ export class TieredPartition {
     this.#config = image.configOf(topic, brokerId)
     this.remote.row = isAdopted(image.cluster, topic, row) || !isTiered(topic.config) ? row : null
     this.#raiseStart()
-    return !isTiered(topic.config) || (this.remote.row !== null && agrees(this.held, row))
+    return !isTiered(topic.config) || (this.remote.row !== null && agrees(this.hosted, row))
   }
 
   /** Deletes what is in neither tier: it has expired in the bucket, or was deleted there when tiered storage was switched off. */
-  #raiseStart(localStart = this.held.localStart): void {
+  #raiseStart(localStart = this.hosted.localStart): void {
     const { row } = this.remote
     if (row === null || !this.#parts.clusterView.serves) return
     const isDropped = row.end < localStart && localStart <= row.droppedEnd
     const from = isDropped ? localStart : Math.min(row.start, localStart)
-    if (from > this.held.start) void this.held.deleteBefore(from)
+    if (from > this.hosted.start) void this.hosted.deleteBefore(from)
   }
 
   close(): void {
@@ -165,7 +169,7 @@ export class TieredPartition {
 
   get #mayWork(): boolean {
     const { clusterView, isStopped } = this.#parts
-    return !this.#isClosed && !isStopped() && clusterView.serves && !this.held.isTruncating
+    return !this.#isClosed && !isStopped() && clusterView.serves && !this.hosted.isTruncating
   }
 
   /** Does what is due. Resolves when that is done, or has failed. Without `isTime`, only a full segment is uploaded. */
@@ -190,30 +194,30 @@ export class TieredPartition {
 
   /** Takes steps until the row stays as it is. */
   async #changeRow(occasion: Occasion): Promise<void> {
-    const { held } = this
+    const { hosted } = this
     const rowNow = (): TierRow =>
-      this.remote.row ?? this.#parts.clusterView.image.tierOf(held.topicId, held.id)
+      this.remote.row ?? this.#parts.clusterView.image.tierOf(hosted.topicId, hosted.id)
     for (let next = occasion; this.#mayWork; next = { givesUpLast: occasion.givesUpLast ?? false }) {
       const row = rowNow()
       const step = nextTierStep(this.#view(row, next), row)
       if (step.kind === 'idle') return
-      if (this.#leader?.epoch !== held.leaderEpoch) this.#leader = new TierLeader(held, this.#parts)
+      if (this.#leader?.epoch !== hosted.leaderEpoch) this.#leader = new TierLeader(hosted, this.#parts)
       await this.#take(step, row, this.#leader, next.givesUpLast ?? false)
       if (rowNow().version === row.version) return
     }
   }
 
   #view(row: TierRow, { isTime = false, toGiveUp = [] }: Occasion): ReplicaView {
-    const { held } = this
+    const { hosted } = this
     const { clusterView, limits, isDiskLow } = this.#parts
     return {
       role: this.#role,
       adoption: this.remote.row === null ? adoptionOf(clusterView.image.cluster) : null,
-      agrees: agrees(held, row),
-      start: held.start,
-      localStart: held.localStart,
-      compactedEnd: held.hasLog ? held.log.compaction.end : 0,
-      stableEnd: held.lastStableOffset,
+      agrees: agrees(hosted, row),
+      start: hosted.start,
+      localStart: hosted.localStart,
+      compactedEnd: hosted.hasLog ? hosted.log.compaction.end : 0,
+      stableEnd: hosted.lastStableOffset,
       isUploadDue: isUploadDue(this.lag, this.#config, limits, { isTime, isDiskLow: isDiskLow() }),
       needsSeal: this.#needsSeal,
       toGiveUp,
@@ -221,7 +225,7 @@ export class TieredPartition {
   }
 
   async #take(step: TierStep, row: TierRow, leader: TierLeader, givesUpLast: boolean): Promise<void> {
-    const { held } = this
+    const { hosted } = this
     const { events, uploads } = this.#parts
     switch (step.kind) {
       case 'restore':
@@ -229,10 +233,10 @@ export class TieredPartition {
         return leader.restore(row)
       case 'adopt':
         await leader.adopt(row, step.folder, givesUpLast)
-        if (this.remote.row !== null) events.adopted({ ...ownerOf(held), end: this.remote.row.end })
+        if (this.remote.row !== null) events.adopted({ ...ownerOf(hosted), end: this.remote.row.end })
         return
       case 'resume':
-        return this.resume(row.start, () => held.leaderEpoch === leader.epoch && !held.isLeader)
+        return this.resume(row.start, () => hosted.leaderEpoch === leader.epoch && !hosted.isLeader)
       case 'seal':
         await leader.seal(row, givesUpLast)
         this.#needsSeal = false
@@ -274,28 +278,28 @@ export class TieredPartition {
     const producers = await store.part(row.last.key, footer.producers)
     this.#needsSeal = false
     if (row.inherited !== undefined) await this.#saveLocalRecords(row, footer.epochs)
-    if (this.#isClosed || isStopped() || this.held.isTruncating || !isWanted()) return
-    await this.held.resume({
+    if (this.#isClosed || isStopped() || this.hosted.isTruncating || !isWanted()) return
+    await this.hosted.resume({
       logStart: Math.min(logStart, row.end),
       end: row.end,
       epochs: footer.epochs,
       producers,
     })
     if (!this.#isClosed) this.#raiseStart()
-    events.resumed({ ...ownerOf(this.held), end: row.end })
+    events.resumed({ ...ownerOf(this.hosted), end: row.end })
   }
 
   /** The original of a clone may have deleted objects since the snapshot. The log that is about to be emptied then has the only copy. */
   async #saveLocalRecords(row: TierRow, epochs: readonly EpochStart[]): Promise<void> {
     const end = this.#learnCommitted(row, epochs)
-    if (end > this.held.localStart) await this.#uploadLacking(row, end)
+    if (end > this.hosted.localStart) await this.#uploadLacking(row, end)
   }
 
   /** A snapshot has an old high watermark, and only committed records are uploaded again. Returns the end of those that the tier lists. */
   #learnCommitted(row: TierRow, epochs: readonly EpochStart[]): number {
-    const { held } = this
-    const end = commonEnd(held, epochs, row.end)
-    if (end > held.replica.committed) held.learned(end)
+    const { hosted } = this
+    const end = commonEnd(hosted, epochs, row.end)
+    if (end > hosted.replica.committed) hosted.learned(end)
     return end
   }
 
@@ -332,28 +336,32 @@ export class TieredPartition {
   // The disk, and deletions.
 
   async #evict(): Promise<void> {
-    const { held } = this
+    const { hosted } = this
     const { row } = this.remote
     const { expiryClock, clusterView, isDiskLow } = this.#parts
-    if (row === null || !held.hasLog || !takesUploads(this.#config) || row.end <= held.localStart) return
+    if (row === null || !hosted.hasLog || !takesUploads(this.#config) || row.end <= hosted.localStart) return
     const now = expiryClock.epoch() - clusterView.clockAheadMs
     const kept = isDiskLow()
       ? { since: Number.POSITIVE_INFINITY, bytesMax: 0 }
       : { since: now - localRetention(this.#config, 'ms'), bytesMax: localRetention(this.#config, 'bytes') }
     const end = this.#expiry.localStartFor(row, kept, now)
-    if (end <= held.localStart) return
+    if (end <= hosted.localStart) return
 
     const checked = this.#evictionBasis
     await this.#verify(row, end)
-    if (this.#isClosed || held.isTruncating || !mayEvict(end, checked, this.#evictionBasis)) return
+    if (this.#isClosed || hosted.isTruncating || !mayEvict(end, checked, this.#evictionBasis)) return
     // Else the log start would lie in neither tier for as long as the disk takes.
     this.#raiseStart(end)
-    await held.evictBefore(end)
+    await hosted.evictBefore(end)
     if (!this.#isClosed) this.#raiseStart()
   }
 
   get #evictionBasis(): EvictionBasis {
-    return { row: this.remote.row, logNumber: this.held.log.number, takesUploads: takesUploads(this.#config) }
+    return {
+      row: this.remote.row,
+      logNumber: this.hosted.log.number,
+      takesUploads: takesUploads(this.#config),
+    }
   }
 
   /** Throws unless this very node finds the records before `end` in the bucket. It uploads again what the bucket has lost. */
@@ -368,7 +376,7 @@ export class TieredPartition {
     const lacking = await this.#parts.evictions.run(async () => {
       const unlisted = await this.#expiry.unlisted(row, end, reason => reasons.push(reason))
       // What readers have found damaged has a sound footer.
-      const damaged = rangesWithin(this.lost, { from: this.held.localStart, to: end })
+      const damaged = rangesWithin(this.lost, { from: this.hosted.localStart, to: end })
       return [...(await this.#replacements.lacking(unlisted)), ...damaged]
     })
     if (lacking.length === 0) return []
@@ -381,12 +389,12 @@ export class TieredPartition {
 
   /** Returns where the log should begin by a retention over both tiers. While that cannot be told, it stays. */
   async logStartFor(kept: Kept): Promise<number> {
-    const { held } = this
+    const { hosted } = this
     const { row } = this.remote
-    if (row === null || (row.end < held.localStart && held.start < held.localStart)) return held.start
+    if (row === null || (row.end < hosted.localStart && hosted.start < hosted.localStart)) return hosted.start
     return this.#expiry
       .logStartFor(row, kept)
-      .catch(error => (error instanceof UnreadableRecords ? held.start : Promise.reject(error)))
+      .catch(error => (error instanceof UnreadableRecords ? hosted.start : Promise.reject(error)))
   }
 
   async #sweep(): Promise<void> {
@@ -396,11 +404,11 @@ export class TieredPartition {
 
   /** The row by which this node deletes objects; null: it deletes none now. */
   get sweptRow(): TierRow | null {
-    const { held } = this
+    const { hosted } = this
     const { row } = this.remote
-    if (row === null || !held.isLeader || this.#parts.store.location === null) return null
+    if (row === null || !hosted.isLeader || this.#parts.store.location === null) return null
     if (row.number === 0 && row.inherited === undefined) return null
     // An object that looks like an orphan may be the one that the list lacks.
-    return Math.max(row.end, row.droppedEnd, held.start) < held.localStart ? null : row
+    return Math.max(row.end, row.droppedEnd, hosted.start) < hosted.localStart ? null : row
   }
 }

@@ -13,7 +13,7 @@ import { ChunkCache } from '../../tiers/chunk-cache.ts'
 import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { TIER_LIMITS, type TierLimits } from '../../tiers/limits.ts'
 import { FOOTERS_SHARE, TierStore } from '../../tiers/tier-store.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
 import type { Peers } from '../peers.ts'
 import { BucketProbe } from './bucket-probe.ts'
 import { BucketTie } from './bucket-tie.ts'
@@ -32,7 +32,7 @@ export type TierOptions = Pick<TierParts, 'controller' | 'events' | 'uuid' | 'is
 export type TiersParts = Pick<TierParts, 'clusterView' | 'clock' | 'expiryClock' | 'waitForMetadata'> & {
   readonly peers: Peers
   /** Returns the replica of a partition; undefined: there is none here. */
-  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  readonly hosted: (topicId: string, partition: number) => HostedPartition | undefined
 }
 
 const EVICTIONS_AT_ONCE = 8
@@ -62,14 +62,14 @@ export class Tiers {
   readonly cache: ChunkCache
   readonly deletedTopics: DeletedTopics
   readonly probe: BucketProbe
-  readonly #held: TiersParts['held']
+  readonly #hosted: TiersParts['hosted']
   readonly #parts: TierParts
   readonly #duties: Duties<'chooseFolder'>
   readonly #all = new Set<TieredPartition>()
   #timer: Timer | null = null
   #isStopped = false
 
-  constructor({ bucket, ...options }: TierOptions, { peers, held, ...parts }: TiersParts) {
+  constructor({ bucket, ...options }: TierOptions, { peers, hosted, ...parts }: TiersParts) {
     const { clock } = parts
     const limits = { ...TIER_LIMITS, ...options.limits }
     const store = new TierStore({ bucket, clock, limits, whyWrongBucket: () => tie.whyWrong() })
@@ -93,14 +93,14 @@ export class Tiers {
     this.#duties = new Duties({ expiryClock: parts.expiryClock, retryMs: limits.retryMs, failed: () => {} })
     this.deletedTopics = new DeletedTopics(this.#parts)
     this.probe = new BucketProbe(this.#all, this.#parts)
-    this.#held = held
+    this.#hosted = hosted
     peers.serve(messages.bucketTrouble, async ({ topicId, partition }) => {
-      const tier = held(topicId, partition)?.tier
+      const tier = hosted(topicId, partition)?.tier
       const cause = tier?.remote.fault?.reason ?? null
       return { isLoading: tier?.remote.isLoading ?? false, isLost: (tier?.lost.length ?? 0) > 0, cause }
     })
     peers.serve(messages.reupload, async ({ topicId, partition, ranges }) => {
-      const reuploads = held(topicId, partition)?.tier?.reuploads
+      const reuploads = hosted(topicId, partition)?.tier?.reuploads
       return (
         reuploads?.respond(ranges) ?? {
           isDone: true,
@@ -115,18 +115,23 @@ export class Tiers {
   }
 
   /** Called before a replica takes new metadata. Returns whether it may lead: a log that lacks tiered records must first catch up with the bucket. */
-  follow(held: HeldPartition, { topicId, id, leaderEpoch }: Partition): boolean {
+  follow(hosted: HostedPartition, { topicId, id, leaderEpoch }: Partition): boolean {
     const { clusterView, clock } = this.#parts
     const topic = clusterView.image.topicById(topicId)!
     const row = clusterView.image.tierOf(topicId, id)
-    if (held.tier === null && row === NO_TIER && !isTiered(topic.config) && held.start === held.localStart)
+    if (
+      hosted.tier === null &&
+      row === NO_TIER &&
+      !isTiered(topic.config) &&
+      hosted.start === hosted.localStart
+    )
       return true
-    held.tier ??= new TieredPartition(held, this.#parts)
-    const { tier } = held
+    hosted.tier ??= new TieredPartition(hosted, this.#parts)
+    const { tier } = hosted
     this.#all.add(tier)
     this.#runDueWorkLater()
     clock.afterPending(() => void tier.runDueWork(false))
-    return tier.follow(topic, row) || (held.isLeader && held.leaderEpoch === leaderEpoch)
+    return tier.follow(topic, row) || (hosted.isLeader && hosted.leaderEpoch === leaderEpoch)
   }
 
   async checkBucket(): Promise<{ location: string | null; fault: string | null; absentObject?: string }> {
@@ -142,7 +147,7 @@ export class Tiers {
 
   /** {@link BucketSearch.begin} */
   searchBucket({ topicId, partition }: LogOwner, end: number): void {
-    this.#held(topicId, partition)?.tier?.search.begin(end)
+    this.#hosted(topicId, partition)?.tier?.search.begin(end)
   }
 
   /** {@link previewClaim}. Throws RECORDS_UNREADABLE. */
@@ -155,7 +160,7 @@ export class Tiers {
     })
   }
 
-  release({ tier }: HeldPartition): void {
+  release({ tier }: HostedPartition): void {
     if (tier !== null && this.#all.delete(tier)) tier.close()
   }
 

@@ -2,7 +2,7 @@ import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { CommittedOffset } from '../../groups/offsets.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { type GroupView, viewOf } from './group-view.ts'
-import type { KeptGroup } from './kept-group.ts'
+import type { GroupAndOffsets } from './loaded-group.ts'
 import type { WrittenGroup } from './stored-groups.ts'
 
 /**
@@ -13,7 +13,7 @@ import type { WrittenGroup } from './stored-groups.ts'
  * @param isInLog True keeps an old offset: without it the group would skip records, or read them again.
  */
 export function expiryOf(
-  { group, written }: KeptGroup,
+  { group, written }: GroupAndOffsets,
   topics: ClusterTopics,
   { now, before }: { readonly now: number; readonly before: number },
   isInLog: (offset: TopicPartition & CommittedOffset) => boolean,

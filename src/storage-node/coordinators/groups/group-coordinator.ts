@@ -15,7 +15,7 @@ import { ClusterTopics } from './cluster-topics.ts'
 import type { OnRebalance } from './group-members.ts'
 import { GroupShard } from './group-shard.ts'
 import { type GroupView, viewOf } from './group-view.ts'
-import type { KeptGroup } from './kept-group.ts'
+import type { GroupAndOffsets } from './loaded-group.ts'
 import { ShareStore } from './share/share-store.ts'
 import { GROUP_CODEC } from './stored-groups.ts'
 
@@ -32,7 +32,7 @@ export function isCurrent(image: Image, { topic, topicId }: TopicPartition & Com
 export type GroupCoordinatorParts = {
   readonly broker: Broker
   readonly clock: Clock
-  /** Time that the first round of an empty group waits for more members. */
+  /** Time that the first rebalance of an empty group waits for more members. */
   readonly initialDelayMs: number
   /** Time between two heartbeats of a member whose partitions are assigned here. */
   readonly heartbeatMs: number
@@ -72,10 +72,10 @@ export class GroupCoordinator extends Shards<GroupShard> {
   }: GroupCoordinatorParts) {
     const topics = new ClusterTopics(() => broker.clusterView.image, clock)
     const shareStore = new ShareStore(broker, () => this, jobBytesMax)
-    const make = (held: LocalPartition, mayAdd: (id: string) => boolean): GroupShard =>
+    const make = (hosted: LocalPartition, mayAdd: (id: string) => boolean): GroupShard =>
       new GroupShard({
         mayAdd,
-        log: new CoordinatorLog(held, GROUP_CODEC, clock, logBytesMin),
+        log: new CoordinatorLog(hosted, GROUP_CODEC, clock, logBytesMin),
         clock,
         initialDelayMs,
         onRebalance,
@@ -103,18 +103,18 @@ export class GroupCoordinator extends Shards<GroupShard> {
     super.stop()
   }
 
-  view(kept: Pick<KeptGroup, 'group'>): GroupView {
-    return viewOf(kept, this.topics)
+  view(loaded: Pick<GroupAndOffsets, 'group'>): GroupView {
+    return viewOf(loaded, this.topics)
   }
 
   /** Returns what the group has committed, except for topics that were deleted since. */
-  committedBy({ committed }: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
+  committedBy({ committed }: Pick<GroupAndOffsets, 'committed'>): (TopicPartition & CommittedOffset)[] {
     return [...committed.offsets].filter(each => isCurrent(this.#broker.clusterView.image, each))
   }
 
   /** The same without negative offsets. They are no positions: clients mean "none", "earliest" or "latest" by them. */
-  offsetsOf(kept: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
-    return this.committedBy(kept).filter(({ offset }) => offset >= 0)
+  offsetsOf(loaded: Pick<GroupAndOffsets, 'committed'>): (TopicPartition & CommittedOffset)[] {
+    return this.committedBy(loaded).filter(({ offset }) => offset >= 0)
   }
 
   /** Makes an id for a new member. `name`: the name that the client gives itself. */

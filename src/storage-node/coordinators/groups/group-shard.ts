@@ -26,7 +26,7 @@ import type { Shard, ShardError } from '../runtime/shards.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { expiryOf, lastChangeOf } from './expired-offsets.ts'
 import { GroupMembers, type OnRebalance } from './group-members.ts'
-import type { Kept, KeptGroup } from './kept-group.ts'
+import type { GroupAndOffsets, LoadedGroup } from './loaded-group.ts'
 import { type OffsetRecord, PendingOffsets } from './pending-offsets.ts'
 import { ShareGroups, type ShareGroupsParts } from './share/share-groups.ts'
 import { ShareMembers } from './share/share-members.ts'
@@ -70,7 +70,7 @@ export class GroupShard implements Shard {
   readonly shares: ShareGroups
   readonly shareMembers: ShareMembers
   readonly #parts: GroupShardParts
-  readonly #groups = new Map<string, Kept>()
+  readonly #groups = new Map<string, LoadedGroup>()
   readonly #pending = new PendingOffsets()
   readonly #members: GroupMembers
   /** Resolves when the groups are known. */
@@ -83,8 +83,8 @@ export class GroupShard implements Shard {
     this.shareMembers = new ShareMembers(this.shares, parts)
     this.#members = new GroupMembers({
       ...parts,
-      write: (kept, records) => this.#write(kept, records),
-      changed: kept => this.#forgetIfNothing(kept),
+      write: (loaded, records) => this.#write(loaded, records),
+      changed: loaded => this.#forgetIfNothing(loaded),
     })
     this.loading = this.log.load({
       load: entries => this.#load(entries),
@@ -93,7 +93,7 @@ export class GroupShard implements Shard {
     })
   }
 
-  get groups(): Iterable<KeptGroup> {
+  get groups(): Iterable<GroupAndOffsets> {
     return this.#groups.values()
   }
 
@@ -106,12 +106,12 @@ export class GroupShard implements Shard {
     return this.shares.group(id) !== undefined
   }
 
-  /** True if the group is new, and there is no room for it. */
+  /** True if the group is new, and there is no space for it. */
   #isOneTooMany(id: string): boolean {
     return !this.#groups.has(id) && !this.#parts.mayAdd(id)
   }
 
-  group(id: string): KeptGroup | undefined {
+  group(id: string): GroupAndOffsets | undefined {
     return this.#groups.get(id)
   }
 
@@ -120,7 +120,7 @@ export class GroupShard implements Shard {
     const groups = await readGroups(this.#withoutShares(entries), this.#pending)
     this.shares.loaded()
     this.shareMembers.loaded(id => this.#parts.sessionMsOf('share', id))
-    // Sessions begin anew now, however long this coordinator has read.
+    // Sessions begin again now, however long this coordinator has read.
     const now = clock.monotonic()
     for (const [id, written] of groups)
       this.#members.settle(this.#keep(id, this.#groupOf(id, written, now), written))
@@ -144,12 +144,12 @@ export class GroupShard implements Shard {
   }
 
   /** Resolves with whether the records are committed in time; they may be later. */
-  async #commit(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> {
+  async #commit(group: GroupAndOffsets, records: readonly GroupRecord[]): Promise<boolean> {
     return records.length === 0 || ((await this.#write(group, records)) ?? false)
   }
 
   /** {@link CoordinatorLog.write} */
-  #write(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> | null {
+  #write(group: GroupAndOffsets, records: readonly GroupRecord[]): Promise<boolean> | null {
     const written = (): void => {
       for (const record of records) {
         if (record.kind === 'offset')
@@ -169,28 +169,28 @@ export class GroupShard implements Shard {
     return stored === null ? new Group(initialDelayMs) : Group.from(stored, initialDelayMs, now)
   }
 
-  #keep(id: string, group: Group | ConsumerGroup, committed: WrittenGroup): Kept {
+  #keep(id: string, group: Group | ConsumerGroup, committed: WrittenGroup): LoadedGroup {
     const written = copyOf(committed)
-    const kept = { id, group, committed, written, timer: null, timerAt: Number.POSITIVE_INFINITY }
-    this.#groups.set(id, kept)
-    return kept
+    const loaded = { id, group, committed, written, timer: null, timerAt: Number.POSITIVE_INFINITY }
+    this.#groups.set(id, loaded)
+    return loaded
   }
 
-  #of(id: string): Kept {
+  #of(id: string): LoadedGroup {
     return this.#groups.get(id) ?? this.#keep(id, new Group(this.#parts.initialDelayMs), nothingWritten())
   }
 
   /** Forgets a group that exists only because a request named it. */
-  #forgetIfNothing(kept: Kept): void {
-    const { id, group, written } = kept
+  #forgetIfNothing(loaded: LoadedGroup): void {
+    const { id, group, written } = loaded
     if (group instanceof Group && group.isNew && isNothing(written) && !this.#pending.hasGroup(id))
-      this.#remove(kept)
+      this.#remove(loaded)
   }
 
-  #remove(kept: Kept): void {
-    kept.timer?.cancel()
+  #remove(loaded: LoadedGroup): void {
+    loaded.timer?.cancel()
     // Another group may have this name by now.
-    if (this.#groups.get(kept.id) === kept) this.#groups.delete(kept.id)
+    if (this.#groups.get(loaded.id) === loaded) this.#groups.delete(loaded.id)
   }
 
   #resigned(): void {
@@ -214,13 +214,13 @@ export class GroupShard implements Shard {
   }
 
   heartbeat(id: string, caller: Caller): GroupError | null {
-    const kept = this.#groups.get(id)
-    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.heartbeat(kept, caller)
+    const loaded = this.#groups.get(id)
+    return loaded === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.heartbeat(loaded, caller)
   }
 
   leave(id: string, request: LeaveRequest): GroupError | null {
-    const kept = this.#groups.get(id)
-    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(kept, request)
+    const loaded = this.#groups.get(id)
+    return loaded === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(loaded, request)
   }
 
   /** Takes a heartbeat of a member whose partitions are assigned here: it joins, lives or leaves (KIP-848). */
@@ -244,11 +244,11 @@ export class GroupShard implements Shard {
     if (this.#isShareGroup(id) || (!this.#groups.has(id) && caller.generation >= 0))
       return 'GROUP_ID_NOT_FOUND'
     if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
-    const kept = this.#of(id)
-    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
+    const loaded = this.#of(id)
+    const error = loaded.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
     const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
-    const isCommitted = await this.#commit(kept, records)
-    this.#forgetIfNothing(kept)
+    const isCommitted = await this.#commit(loaded, records)
+    this.#forgetIfNothing(loaded)
     return error ?? (isCommitted ? null : this.log.whyNot)
   }
 
@@ -287,9 +287,9 @@ export class GroupShard implements Shard {
     if (this.#isShareGroup(id)) return 'GROUP_ID_NOT_FOUND'
     // Clients from before KIP-447 do not say which member they are.
     if (caller.generation < 0 && caller.memberId === '' && caller.instanceId === null) return null
-    const kept = this.#groups.get(id)
-    if (kept === undefined) return 'GROUP_ID_NOT_FOUND'
-    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
+    const loaded = this.#groups.get(id)
+    if (loaded === undefined) return 'GROUP_ID_NOT_FOUND'
+    const error = loaded.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
     // The commit is allowed during a rebalance: the next owner of the partitions is told to wait until the transaction has ended.
     return error === 'REBALANCE_IN_PROGRESS' ? null : error
   }
@@ -298,12 +298,12 @@ export class GroupShard implements Shard {
   async endTransaction(marker: EndMarker): Promise<boolean> {
     let records: readonly OffsetRecord[] = []
     // A group may be deleted before the marker is committed. Its offsets must not go to a new group of that name.
-    const groups = new Map<string, Kept>()
+    const groups = new Map<string, LoadedGroup>()
     const written = (): void => {
       for (const id of this.#pending.groupsOf(marker.producerId)) groups.set(id, this.#of(id))
       records = this.#pending.end(marker)
       for (const record of records) applyRecord(record, groups.get(record.key.group)!.written)
-      for (const kept of groups.values()) this.#forgetIfNothing(kept)
+      for (const loaded of groups.values()) this.#forgetIfNothing(loaded)
     }
     const committed = (): void => {
       for (const record of records) applyRecord(record, groups.get(record.key.group)!.committed)
@@ -319,25 +319,25 @@ export class GroupShard implements Shard {
 
   /** Forgets the group's offsets in these partitions, also those of open transactions. */
   async forget(id: string, partitions: readonly TopicPartition[]): Promise<GroupError | null> {
-    const kept = this.#of(id)
-    if (!this.#overtakePending(kept, partitions)) return this.log.whyNot
-    const known = partitions.filter(each => kept.written.offsets.get(each) !== undefined)
+    const loaded = this.#of(id)
+    if (!this.#overtakePending(loaded, partitions)) return this.log.whyNot
+    const known = partitions.filter(each => loaded.written.offsets.get(each) !== undefined)
     const isCommitted = await this.#commit(
-      kept,
+      loaded,
       known.map(each => offsetRecord(id, each, null)),
     )
-    this.#forgetIfNothing(kept)
+    this.#forgetIfNothing(loaded)
     return isCommitted ? null : this.log.whyNot
   }
 
   /** Deletes a group without members. A later group with the same name is another one. */
   async delete(id: string): Promise<GroupError | null> {
-    const kept = this.#of(id)
-    if (!this.#overtakePending(kept, this.#pending.partitionsOf(id))) return this.log.whyNot
-    const offsets = Array.from(kept.written.offsets, each => offsetRecord(id, each, null))
-    const records = [...offsets, ...consumerTombstones(id, kept.written.consumer), groupRecord(id, null)]
-    const committing = this.#write(kept, records)
-    if (committing !== null) this.#remove(kept)
+    const loaded = this.#of(id)
+    if (!this.#overtakePending(loaded, this.#pending.partitionsOf(id))) return this.log.whyNot
+    const offsets = Array.from(loaded.written.offsets, each => offsetRecord(id, each, null))
+    const records = [...offsets, ...consumerTombstones(id, loaded.written.consumer), groupRecord(id, null)]
+    const committing = this.#write(loaded, records)
+    if (committing !== null) this.#remove(loaded)
     return (await committing) ? null : this.log.whyNot
   }
 
@@ -345,35 +345,35 @@ export class GroupShard implements Shard {
    * Commits "no offset" where open transactions have offsets, in a batch before the tombstones. A tombstone removes only the pending
    * offsets that have lost to the deleted one, and stored logs and older nodes count on that. Returns false if it cannot be written.
    */
-  #overtakePending(kept: KeptGroup, partitions: readonly TopicPartition[]): boolean {
-    const open = partitions.filter(each => this.#pending.isOpen(kept.id, each))
+  #overtakePending(loaded: GroupAndOffsets, partitions: readonly TopicPartition[]): boolean {
+    const open = partitions.filter(each => this.#pending.isOpen(loaded.id, each))
     const records = open.map(each => {
       // With the time of the known offset, it could be taken for a repeat of that.
-      const time = (kept.written.offsets.get(each)?.time ?? 0) + 1
-      return offsetRecord(kept.id, each, { offset: -1, leaderEpoch: -1, metadata: '', time, topicId: null })
+      const time = (loaded.written.offsets.get(each)?.time ?? 0) + 1
+      return offsetRecord(loaded.id, each, { offset: -1, leaderEpoch: -1, metadata: '', time, topicId: null })
     })
-    return records.length === 0 || this.#write(kept, records) !== null
+    return records.length === 0 || this.#write(loaded, records) !== null
   }
 
   sweep(now: number): void {
     this.shares.sweep()
     const { clock, retentionMs } = this.#parts
-    for (const kept of this.#groups.values()) {
-      const { group, written } = kept
+    for (const loaded of this.#groups.values()) {
+      const { group, written } = loaded
       // The last member left while nothing could be written. The group counts as idle from now on, and not since its members joined.
       const hadMembers = written.stored !== null && written.stored.members.length > 0
-      if (group instanceof ConsumerGroup) this.#members.settle(kept)
+      if (group instanceof ConsumerGroup) this.#members.settle(loaded)
       else if (group.state === 'Empty' && hadMembers)
-        void this.#members.store(kept, group, group.storedForm(clock.epoch()))
-      this.#expire(kept, now, now - retentionMs())
+        void this.#members.store(loaded, group, group.storedForm(clock.epoch()))
+      this.#expire(loaded, now, now - retentionMs())
     }
   }
 
   /** Forgets old offsets, and the group itself when it is as old and nothing is left of it. */
-  #expire(kept: KeptGroup, now: number, before: number): void {
-    const { id, group, written } = kept
+  #expire(loaded: GroupAndOffsets, now: number, before: number): void {
+    const { id, group, written } = loaded
     const { isCurrent, isInLog, topics } = this.#parts
-    const isExpired = expiryOf(kept, topics, { now, before }, isInLog)
+    const isExpired = expiryOf(loaded, topics, { now, before }, isInLog)
     const all = [...written.offsets]
     // An open transaction is about to renew its offsets, and would lose them with the old ones.
     const gone = all.filter(each => (isExpired(each) || !isCurrent(each)) && !this.#pending.isOpen(id, each))

@@ -8,7 +8,7 @@ import { protocolOf } from '../../groups/classic/member.ts'
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { byName } from './converted-groups.ts'
-import type { KeptGroup } from './kept-group.ts'
+import type { GroupAndOffsets } from './loaded-group.ts'
 
 /** A group as people see it, whichever protocol its members speak. */
 export type GroupView = {
@@ -35,7 +35,7 @@ export type MemberView = {
   readonly assignment: readonly Assigned[]
 }
 
-export function viewOf({ group }: Pick<KeptGroup, 'group'>, topics: ClusterTopics): GroupView {
+export function viewOf({ group }: Pick<GroupAndOffsets, 'group'>, topics: ClusterTopics): GroupView {
   return group instanceof ConsumerGroup ? consumerView(group, topics) : classicView(group)
 }
 

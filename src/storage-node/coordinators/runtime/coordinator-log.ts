@@ -58,7 +58,7 @@ export type Effects = {
  * Groups and transactions differ only in their records and their state.
  */
 export class CoordinatorLog<R> {
-  readonly held: LocalPartition
+  readonly hosted: LocalPartition
   readonly epoch: number
   readonly #codec: RecordCodec<R>
   readonly #clock: Clock
@@ -73,20 +73,20 @@ export class CoordinatorLog<R> {
   #isOver = false
 
   /** `bytesMin`: the log is not rewritten before it has this many bytes. */
-  constructor(held: LocalPartition, codec: RecordCodec<R>, clock: Clock, bytesMin = REWRITTEN_BYTES_MIN) {
+  constructor(hosted: LocalPartition, codec: RecordCodec<R>, clock: Clock, bytesMin = REWRITTEN_BYTES_MIN) {
     this.#bytesMin = bytesMin
     this.#bytesMax = bytesMin
-    this.held = held
-    this.epoch = held.leaderEpoch
+    this.hosted = hosted
+    this.epoch = hosted.leaderEpoch
     this.#codec = codec
     this.#clock = clock
-    this.#bytes = held.bytes
+    this.#bytes = hosted.bytes
     this.#since = clock.epoch()
   }
 
   /** False: another node leads, or this one leads in a newer epoch. */
   get isOurs(): boolean {
-    return this.held.isLeader && this.held.leaderEpoch === this.epoch
+    return this.hosted.isLeader && this.hosted.leaderEpoch === this.epoch
   }
 
   /** True from the end of loading until the shard resigns. */
@@ -118,12 +118,12 @@ export class CoordinatorLog<R> {
   }
 
   async *#entries(): AsyncGenerator<Entry<R>> {
-    const { held } = this
-    const { end } = held
+    const { hosted } = this
+    const { end } = hosted
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
 
-    for (let offset = held.start; offset < end;) {
-      const found = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'logEnd' })
+    for (let offset = hosted.start; offset < end;) {
+      const found = await hosted.read({ offset, bytesMax: READ_BYTES, upTo: 'logEnd' })
       if (isUnreadable(found)) throw found.error
       if (found.kind === 'outOfRange' || found.batches.length === 0)
         throw new Error(`nothing is read at offset ${offset}`)
@@ -166,17 +166,17 @@ export class CoordinatorLog<R> {
     if (end === null) return false
     written?.()
     if (this.#bytes >= this.#bytesMax || this.#clock.epoch() - this.#since > REWRITTEN_MS_MAX) this.#rewrite()
-    this.held.whenCommitted(end, done)
+    this.hosted.whenCommitted(end, done)
     return true
   }
 
   /** Returns the offset after the entry; null: it cannot be committed now, or is too long. */
   #append(entry: Entry<R>): number | null {
     if (this.#isOver || !this.isOurs) return null
-    if ('records' in entry && entry.records.length === 0) return this.held.end
+    if ('records' in entry && entry.records.length === 0) return this.hosted.end
     const batch = this.#batchOf(entry)
     if (batch.length > BATCH_BYTES_MAX) return null
-    const result = this.held.appendAsLeader(batch)
+    const result = this.hosted.appendAsLeader(batch)
     if (result.kind !== 'appended') return null
     this.#bytes += batch.length
     return result.endOffset
@@ -195,7 +195,7 @@ export class CoordinatorLog<R> {
 
   /** Writes the whole state, and deletes everything before it once that is committed. Else loading would take ever longer. */
   #rewrite(): void {
-    const from = this.held.end
+    const from = this.hosted.end
     const before = this.#bytes
     this.#since = this.#clock.epoch()
     const entries = this.#state!.snapshot()
@@ -203,12 +203,12 @@ export class CoordinatorLog<R> {
     this.#bytesMax = isWritten ? Math.max(this.#bytesMin, 3 * (this.#bytes - before)) : 2 * this.#bytes
     if (!isWritten) return
     this.#bytes -= before
-    void this.#isCommitted(this.held.end).then(isCommitted => {
-      if (isCommitted && this.isOurs) void this.held.deleteBefore(from)
+    void this.#isCommitted(this.hosted.end).then(isCommitted => {
+      if (isCommitted && this.isOurs) void this.hosted.deleteBefore(from)
     })
   }
 
   #isCommitted(offset: number): Promise<boolean> {
-    return new Promise(resolve => this.held.whenCommitted(offset, resolve))
+    return new Promise(resolve => this.hosted.whenCommitted(offset, resolve))
   }
 }

@@ -11,7 +11,7 @@ const CREATE_MS_MAX = 2_000
 
 /** Everything that one partition of an internal topic keeps, at the node that leads it. */
 export interface Shard {
-  readonly log: Pick<CoordinatorLog<never>, 'held' | 'isOurs' | 'isLoaded' | 'resign'>
+  readonly log: Pick<CoordinatorLog<never>, 'hosted' | 'isOurs' | 'isLoaded' | 'resign'>
   /** Resolves when the shard knows everything that the partition keeps. */
   readonly loading: Promise<void>
   /** The number of its groups, or of its transactional ids. */
@@ -28,7 +28,7 @@ export type ShardsParts<S> = {
   readonly clock: Clock
   readonly topic: string
   /** `mayAdd` says whether a shard may keep another id. */
-  readonly make: (held: LocalPartition, mayAdd: (id: string) => boolean) => S
+  readonly make: (hosted: LocalPartition, mayAdd: (id: string) => boolean) => S
   readonly limit?: IdLimit | undefined
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
@@ -124,15 +124,15 @@ export class Shards<S extends Shard> {
 
   /** Null: another node leads the partition. */
   #at(partition: number): S | null {
-    const held = this.#led(partition)
+    const hosted = this.#led(partition)
     const known = this.#shards.get(partition)
-    if (known !== undefined && known.log.held === held && known.log.isOurs) return known
+    if (known !== undefined && known.log.hosted === hosted && known.log.isOurs) return known
 
     known?.log.resign()
     this.#shards.delete(partition)
-    if (held === null) return null
+    if (hosted === null) return null
 
-    const shard = this.#parts.make(held, this.#mayAdd)
+    const shard = this.#parts.make(hosted, this.#mayAdd)
     this.#shards.set(partition, shard)
     // If loading fails, the next request tries again.
     shard.loading.catch(() => {
@@ -153,7 +153,7 @@ export class Shards<S extends Shard> {
     const { broker, topic } = this.#parts
     if (this.#isStopped) return null
     const led = broker.led(broker.clusterView.image.topic(topic), partition)
-    return 'refused' in led ? null : led.held
+    return 'refused' in led ? null : led.hosted
   }
 
   /**

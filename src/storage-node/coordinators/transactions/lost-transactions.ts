@@ -61,19 +61,19 @@ export class LostTransactions {
 
   /** The transactions that wait for an outcome, in all partitions that this node leads. */
   get all(): LostTransaction[] {
-    return [...this.#parts.broker.replicas].flatMap(held => this.in(held))
+    return [...this.#parts.broker.replicas].flatMap(hosted => this.in(hosted))
   }
 
-  in(held: LocalPartition): LostTransaction[] {
-    const inDoubt = held.unendedTransactions().filter(({ isInDoubt }) => isInDoubt)
-    return this.#unended(held).filter(
+  in(hosted: LocalPartition): LostTransaction[] {
+    const inDoubt = hosted.unendedTransactions().filter(({ isInDoubt }) => isInDoubt)
+    return this.#unended(hosted).filter(
       one => this.#lost.has(nameOf(one)) || inDoubt.some(({ first }) => first === one.first),
     )
   }
 
   /** A transaction is lost at the second look that finds it so. At one look, it may just have ended. */
   async runDueWork(): Promise<void> {
-    const unended = [...this.#parts.broker.replicas].flatMap(held => this.#unended(held))
+    const unended = [...this.#parts.broker.replicas].flatMap(hosted => this.#unended(hosted))
     const underWay = unended.length === 0 ? new Set() : await this.#underWay(unended)
     if (underWay === null) return
 
@@ -94,36 +94,36 @@ export class LostTransactions {
   async decide(transaction: LostTransaction, isCommitted: boolean): Promise<boolean> {
     const { broker, markers } = this.#parts
     const { topic, partition, producerId, producerEpoch, first } = transaction
-    const held = this.#heldOf(transaction)
-    if (this.#isInDoubt(transaction)) return broker.doubts.decide(held!, first, isCommitted)
+    const hosted = this.#hostedOf(transaction)
+    if (this.#isInDoubt(transaction)) return broker.doubts.decide(hosted!, first, isCommitted)
     // A marker now would end a later transaction of the producer.
-    if (held?.openTransactionOf(producerId)?.first !== first) return false
+    if (hosted?.openTransactionOf(producerId)?.first !== first) return false
 
-    const coordinatorEpoch = held.producerStatus(producerId).coordinatorEpoch ?? 0
+    const coordinatorEpoch = hosted.producerStatus(producerId).coordinatorEpoch ?? 0
     const marker = { producerId, producerEpoch, coordinatorEpoch, isCommitted }
     return (await markers.write(topic, partition, marker)) === KAFKA_ERRORS.NONE
   }
 
-  #unended(held: LocalPartition): LostTransaction[] {
-    const topic = this.#parts.broker.clusterView.image.topicById(held.topicId)?.name
-    if (topic === undefined || !held.isLeader) return []
-    return held.unendedTransactions().map(({ producerId, epoch, first }) => ({
+  #unended(hosted: LocalPartition): LostTransaction[] {
+    const topic = this.#parts.broker.clusterView.image.topicById(hosted.topicId)?.name
+    if (topic === undefined || !hosted.isLeader) return []
+    return hosted.unendedTransactions().map(({ producerId, epoch, first }) => ({
       topic,
-      partition: held.id,
+      partition: hosted.id,
       producerId,
       producerEpoch: epoch,
       first,
     }))
   }
 
-  #heldOf({ topic, partition }: LostTransaction): LocalPartition | undefined {
+  #hostedOf({ topic, partition }: LostTransaction): LocalPartition | undefined {
     const { broker } = this.#parts
     const topicId = broker.clusterView.image.topic(topic)?.id
-    return topicId === undefined ? undefined : broker.held(topicId, partition)
+    return topicId === undefined ? undefined : broker.hosted(topicId, partition)
   }
 
   #isInDoubt(transaction: LostTransaction): boolean {
-    const unended = this.#heldOf(transaction)?.unendedTransactions() ?? []
+    const unended = this.#hostedOf(transaction)?.unendedTransactions() ?? []
     return unended.some(({ isInDoubt, first }) => isInDoubt && first === transaction.first)
   }
 

@@ -52,22 +52,22 @@ export class MarkerWriter {
     const led = this.#broker.led(clusterView.image.topic(topic), partition)
     if ('refused' in led) return KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
 
-    const { held } = led
-    const { epoch, coordinatorEpoch } = held.producerStatus(marker.producerId)
+    const { hosted } = led
+    const { epoch, coordinatorEpoch } = hosted.producerStatus(marker.producerId)
     if (marker.coordinatorEpoch < (coordinatorEpoch ?? -1)) return KAFKA_ERRORS.TRANSACTION_COORDINATOR_FENCED
     // The transaction of that epoch has ended here already.
-    const isOpen = held.openTransactionOf(marker.producerId) !== undefined
+    const isOpen = hosted.openTransactionOf(marker.producerId) !== undefined
     if (marker.producerEpoch < epoch && !isOpen) return KAFKA_ERRORS.NONE
 
     const isCommitted =
-      topic === GROUPS_TOPIC ? await this.#endForGroups(partition, marker) : await this.#end(held, marker)
+      topic === GROUPS_TOPIC ? await this.#endForGroups(partition, marker) : await this.#end(hosted, marker)
     return isCommitted ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_ENOUGH_REPLICAS
   }
 
-  #end(held: LocalPartition, marker: EndMarker): Promise<boolean> {
-    const result = held.appendAsLeader(markerBatch(marker, this.#broker.clock.epoch()))
+  #end(hosted: LocalPartition, marker: EndMarker): Promise<boolean> {
+    const result = hosted.appendAsLeader(markerBatch(marker, this.#broker.clock.epoch()))
     if (result.kind !== 'appended') return Promise.resolve(false)
-    return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))
+    return new Promise(resolve => hosted.whenCommitted(result.endOffset, resolve))
   }
 
   /** Ends a transaction in a partition of groups: they must know at once what has become of their offsets. */

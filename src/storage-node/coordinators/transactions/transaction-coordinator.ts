@@ -44,8 +44,8 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
   constructor({ broker, clock, producerIds, createTopic, logBytesMin, limit }: TransactionCoordinatorParts) {
     const markers = new MarkerSender(broker, clock)
     const clonedAt = (): number | undefined => broker.clusterView.image.cluster.tiers?.clone?.clonedAt
-    const make = (held: LocalPartition, mayAdd: (id: string) => boolean): TransactionShard => {
-      const log = new CoordinatorLog(held, TRANSACTION_CODEC, clock, logBytesMin)
+    const make = (hosted: LocalPartition, mayAdd: (id: string) => boolean): TransactionShard => {
+      const log = new CoordinatorLog(hosted, TRANSACTION_CODEC, clock, logBytesMin)
       return new TransactionShard({ log, clock, producerIds, markers, mayAdd, clonedAt })
     }
     super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic, limit })

@@ -3,16 +3,16 @@ import { type Clock, sleep, type Timer } from '../../../shared/io/clock.ts'
 import type { TransactionRecord } from '../../../shared/protocol/kafka/transaction-records.ts'
 import {
   abortedByUs,
+  addPartitionsToTxn,
   type Beginning,
   completed,
   type Decision,
-  decided,
-  decidedWithEpoch,
-  extended,
+  endTxn,
+  endTxnWithEpoch,
+  initProducerId,
   isEnding,
   needsNewId,
   type Owner,
-  owned,
   ownerOf,
   type Partitions,
   type Transaction,
@@ -52,7 +52,7 @@ type OwnerOrFault = Owner | TransactionFault | 'COORDINATOR_LOAD_IN_PROGRESS'
 /** Decides how a transaction goes on. Null: there was none, and there will be none. */
 type Decide = (known: Transaction | null, now: number) => Decision | null
 
-type Kept = {
+type LoadedTransaction = {
   readonly id: string
   /** The committed state, which every later coordinator will know; null: the transaction is new. */
   transaction: Transaction | null
@@ -70,7 +70,7 @@ type Kept = {
 export class TransactionShard implements Shard {
   readonly log: CoordinatorLog<TransactionRecord>
   readonly #parts: TransactionShardParts
-  readonly #all = new Map<string, Kept>()
+  readonly #all = new Map<string, LoadedTransaction>()
   readonly loading: Promise<void>
 
   constructor(parts: TransactionShardParts) {
@@ -102,15 +102,15 @@ export class TransactionShard implements Shard {
       for (const { transactionalId: id, value } of 'records' in one ? one.records : []) {
         const transaction = value && transactionOf(value)
         if (transaction === null) this.#all.delete(id)
-        else this.#all.set(id, newKept(id, transaction))
+        else this.#all.set(id, newLoaded(id, transaction))
       }
-    for (const kept of this.#all.values()) this.#goOn(kept)
+    for (const loaded of this.#all.values()) this.#goOn(loaded)
   }
 
   #resigned(): void {
-    for (const kept of this.#all.values()) {
-      kept.timer?.cancel()
-      wake(kept)
+    for (const loaded of this.#all.values()) {
+      loaded.timer?.cancel()
+      wake(loaded)
     }
   }
 
@@ -122,7 +122,7 @@ export class TransactionShard implements Shard {
     const clonedAt = this.#parts.clonedAt()
     const owner = await this.#decideWithId(
       id,
-      (known, now, newId) => owned(known, { ...beginning, newId, clonedAt }, now),
+      (known, now, newId) => initProducerId(known, { ...beginning, newId, clonedAt }, now),
       clonedAt,
     )
     // A transaction that another producer has left open is aborted first.
@@ -131,18 +131,18 @@ export class TransactionShard implements Shard {
 
   /** Adds partitions that the producer is going to write to. Null: it may. */
   async extend(id: string, owner: Owner, added: Partitions): Promise<TransactionFault | null> {
-    return faultIn(await this.#decide(id, (known, now) => extended(known, owner, added, now)))
+    return faultIn(await this.#decide(id, (known, now) => addPartitionsToTxn(known, owner, added, now)))
   }
 
   /** Commits or aborts a transaction. Null: the decision is committed, and will come to every partition. */
   async end(id: string, owner: Owner, isCommitted: boolean): Promise<TransactionFault | null> {
-    return faultIn(await this.#decide(id, (known, now) => decided(known, owner, isCommitted, now)))
+    return faultIn(await this.#decide(id, (known, now) => endTxn(known, owner, isCommitted, now)))
   }
 
   /** The same for a producer that has an epoch for each transaction. Returns its id and epoch for the next one. */
   async endWithEpoch(id: string, owner: Owner, isCommitted: boolean): Promise<OwnerOrFault> {
     const ended = await this.#decideWithId(id, (known, now, newId) =>
-      decidedWithEpoch(known, owner, { isCommitted, newId }, now),
+      endTxnWithEpoch(known, owner, { isCommitted, newId }, now),
     )
     return typeof ended === 'string' ? ended : ownerOf(ended)
   }
@@ -176,34 +176,34 @@ export class TransactionShard implements Shard {
     const { clock } = this.#parts
     for (const end = clock.monotonic() + PATIENCE_MS; ;) {
       const outcome = await this.#decideNow(id, decide)
-      const kept = this.#all.get(id)
+      const loaded = this.#all.get(id)
       const leftMs = end - clock.monotonic()
-      if (outcome !== 'CONCURRENT_TRANSACTIONS' || kept === undefined || leftMs <= 0) return outcome
-      await this.#change(kept, leftMs)
+      if (outcome !== 'CONCURRENT_TRANSACTIONS' || loaded === undefined || leftMs <= 0) return outcome
+      await this.#change(loaded, leftMs)
     }
   }
 
-  #change(kept: Kept, ms: number): Promise<void> {
+  #change(loaded: LoadedTransaction, ms: number): Promise<void> {
     return new Promise(resolve => {
       const wake = (): void => {
         timer.cancel()
-        kept.waiting.delete(wake)
+        loaded.waiting.delete(wake)
         resolve()
       }
       const timer = this.#parts.clock.timer(ms, wake)
-      kept.waiting.add(wake)
+      loaded.waiting.add(wake)
     })
   }
 
   async #decideNow(id: string, decide: Decide): Promise<Transaction | TransactionFault> {
     if (this.log.isOver) return 'NOT_COORDINATOR'
-    const kept = this.#all.get(id) ?? newKept(id, null)
-    const { transaction, written } = kept
+    const loaded = this.#all.get(id) ?? newLoaded(id, null)
+    const { transaction, written } = loaded
     if (written !== transaction) return 'CONCURRENT_TRANSACTIONS'
     const next = decide(transaction, this.#parts.clock.epoch())
     if (next === null) return 'INVALID_PRODUCER_ID_MAPPING'
     if (typeof next === 'string' || next === transaction) return next
-    const keeping = this.#keep(kept, next)
+    const keeping = this.#keep(loaded, next)
     if (keeping !== null && (await keeping)) return next
     return this.log.whyNot
   }
@@ -212,18 +212,18 @@ export class TransactionShard implements Shard {
    * Writes a new state. Resolves with whether it is committed. After false, it may still be committed later. Returns null
    * if nothing was written.
    */
-  #keep(kept: Kept, next: Transaction): Promise<boolean> | null {
+  #keep(loaded: LoadedTransaction, next: Transaction): Promise<boolean> | null {
     return this.log.write(
-      { records: [transactionRecord(kept.id, next)], transaction: null },
+      { records: [transactionRecord(loaded.id, next)], transaction: null },
       {
         written: () => {
-          this.#all.set(kept.id, kept)
-          kept.written = next
+          this.#all.set(loaded.id, loaded)
+          loaded.written = next
         },
         committed: () => {
-          kept.transaction = next
-          this.#goOn(kept)
-          wake(kept)
+          loaded.transaction = next
+          this.#goOn(loaded)
+          wake(loaded)
         },
       },
     )
@@ -236,31 +236,31 @@ export class TransactionShard implements Shard {
 
   // Work without a request.
 
-  #goOn(kept: Kept): void {
+  #goOn(loaded: LoadedTransaction): void {
     const { clock } = this.#parts
-    const { state, startedAt, timeoutMs } = kept.transaction!
-    kept.timer?.cancel()
-    kept.timer = null
+    const { state, startedAt, timeoutMs } = loaded.transaction!
+    loaded.timer?.cancel()
+    loaded.timer = null
     if (this.log.isOver) return
-    if (isEnding(kept.transaction!)) void this.#finish(kept)
+    if (isEnding(loaded.transaction!)) void this.#finish(loaded)
     // The time left is never longer than the producer has asked for, even if the clock was changed.
     const leftMs = Math.min(startedAt + timeoutMs - clock.epoch(), timeoutMs)
-    if (state === 'Ongoing') this.#abortLater(kept, Math.max(0, leftMs))
+    if (state === 'Ongoing') this.#abortLater(loaded, Math.max(0, leftMs))
   }
 
-  #abortLater(kept: Kept, ms: number): void {
-    kept.timer = this.#parts.clock.timer(ms, () => {
-      void this.#decide(kept.id, (known, now) => known && abortedByUs(known, now)).then(outcome => {
-        if (outcome === 'COORDINATOR_NOT_AVAILABLE' && !this.log.isOver) this.#abortLater(kept, RETRY_MS)
+  #abortLater(loaded: LoadedTransaction, ms: number): void {
+    loaded.timer = this.#parts.clock.timer(ms, () => {
+      void this.#decide(loaded.id, (known, now) => known && abortedByUs(known, now)).then(outcome => {
+        if (outcome === 'COORDINATOR_NOT_AVAILABLE' && !this.log.isOver) this.#abortLater(loaded, RETRY_MS)
       })
     })
   }
 
   /** Tells every partition how the transaction has ended. When all know, the next one may begin. */
-  async #finish(kept: Kept): Promise<void> {
-    assert(isEnding(kept.transaction!), 'markers are written only after their decision is committed')
+  async #finish(loaded: LoadedTransaction): Promise<void> {
+    assert(isEnding(loaded.transaction!), 'markers are written only after their decision is committed')
     const { markers, clock } = this.#parts
-    const { producerId, producerEpoch, state, partitions } = kept.transaction!
+    const { producerId, producerEpoch, state, partitions } = loaded.transaction!
     const marker = {
       producerId,
       producerEpoch,
@@ -268,7 +268,7 @@ export class TransactionShard implements Shard {
       isCommitted: state === 'PrepareCommit',
     }
     await markers.send(marker, partitions, () => this.log.isOver)
-    while (!this.log.isOver && this.#keep(kept, completed(kept.transaction!, clock.epoch())) === null)
+    while (!this.log.isOver && this.#keep(loaded, completed(loaded.transaction!, clock.epoch())) === null)
       await sleep(clock, RETRY_MS)
   }
 
@@ -284,11 +284,11 @@ export class TransactionShard implements Shard {
   }
 }
 
-function newKept(id: string, transaction: Transaction | null): Kept {
+function newLoaded(id: string, transaction: Transaction | null): LoadedTransaction {
   return { id, transaction, written: transaction, timer: null, waiting: new Set() }
 }
 
-function wake({ waiting }: Kept): void {
+function wake({ waiting }: LoadedTransaction): void {
   for (const wake of [...waiting]) wake()
 }
 

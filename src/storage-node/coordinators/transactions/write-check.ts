@@ -39,30 +39,30 @@ export class WriteCheck {
    * error code. `sequence`: the number that the producer gave to the first record; -1: it does not number them.
    */
   begin(led: Led, writer: Writer, sequence = -1): Promise<number> | null {
-    const open = led.held.openTransactionOf(writer.producerId)
+    const open = led.hosted.openTransactionOf(writer.producerId)
     if (open?.epoch === writer.producerEpoch) return null
     // Only a producer that adds partitions gets a new epoch before its last transaction has ended everywhere. The coordinator waits for that.
     if (open !== undefined && !writer.addsPartition)
       return Promise.resolve(KAFKA_ERRORS.INVALID_PRODUCER_EPOCH)
-    const name = `${led.topic.id} ${led.held.id} ${writer.producerId} ${writer.producerEpoch}`
+    const name = `${led.topic.id} ${led.hosted.id} ${writer.producerId} ${writer.producerEpoch}`
     const asking = this.#asking.get(name) ?? this.#check(led, writer).finally(() => this.#asking.delete(name))
     this.#asking.set(name, asking)
     return asking.then(errorCode => this.#inOrder(name, sequence, errorCode))
   }
 
-  async #check({ topic, held }: Led, writer: Writer): Promise<number> {
-    const before = held.producerStatus(writer.producerId).markers
-    const target = { topic: topic.name, partition: held.id }
+  async #check({ topic, hosted }: Led, writer: Writer): Promise<number> {
+    const before = hosted.producerStatus(writer.producerId).markers
+    const target = { topic: topic.name, partition: hosted.id }
     const errorCode = writer.addsPartition
       ? await this.#coordinators.add(writer, target)
       : await this.#coordinators.verify(writer, target)
     if (errorCode !== KAFKA_ERRORS.NONE) return errorCode
 
     // The transaction that the coordinator has confirmed may have ended here meanwhile.
-    const { epoch, markers } = held.producerStatus(writer.producerId)
+    const { epoch, markers } = hosted.producerStatus(writer.producerId)
     if (epoch > writer.producerEpoch) return KAFKA_ERRORS.PRODUCER_FENCED
     if (writer.addsPartition) return errorCode
-    const hasEnded = markers !== before && held.openTransactionOf(writer.producerId) === undefined
+    const hasEnded = markers !== before && hosted.openTransactionOf(writer.producerId) === undefined
     return hasEnded ? KAFKA_ERRORS.INVALID_TXN_STATE : errorCode
   }
 

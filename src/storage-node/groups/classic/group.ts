@@ -29,7 +29,7 @@ import type {
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 const NEVER = Number.POSITIVE_INFINITY
-/** Minimum time by which a round is prolonged if no member has joined. */
+/** Minimum time by which a rebalance is prolonged if no member has joined. */
 const AGAIN_MS = 1_000
 /** Maximum time that a new member waits for its first answer. It cannot send heartbeats, so its client may be gone. */
 const NEW_MEMBER_MS = 300_000
@@ -44,30 +44,30 @@ const NEW_MEMBER_MS = 300_000
  *                        +-------- somebody joins, leaves, is not heard, or wants other partitions --------+
  * ```
  *
- * Each round has a generation, which members name in all their requests. The members assign partitions themselves: one of them, the leader of the
- * group, decides who gets what.
+ * Each rebalance starts a generation, which members name in all their requests. The members assign partitions
+ * themselves: one of them, the leader of the group, decides who gets what.
  */
 export class Group {
   readonly #members = new Map<string, Member>()
   /** Member ids that were given to clients which have not joined with them yet. The value is the time when the id expires. */
   readonly #pending = new Map<string, number>()
-  /** Time that the first round of an empty group waits for more members. */
+  /** Time that the first rebalance of an empty group waits for more members. */
   readonly #initialDelayMs: number
   #state: GroupState = 'Empty'
   #generation = 0
   #protocolType: string | null = null
   #protocol: string | null = null
   #leader: string | null = null
-  #roundBegan = 0
-  /** The round does not end before this time, even if all have joined. */
+  #rebalanceStartedAt = 0
+  /** The join phase of the rebalance does not end before this time, even if all have joined. */
   #waitsFor = 0
   /** Members that have not joined, or synced, by this time are removed. */
-  #roundEnds = NEVER
+  #rebalanceDeadline = NEVER
   readonly #answers = new Answers()
   readonly #rebalances: Rebalance[] = []
   #isToStore = false
-  /** The stored state that has the assignments of this round. */
-  #round: StoredGroup | null = null
+  /** The stored state that has the assignments of this rebalance. */
+  #rebalanceResult: StoredGroup | null = null
 
   constructor(initialDelayMs: number) {
     this.#initialDelayMs = initialDelayMs
@@ -89,7 +89,7 @@ export class Group {
     }
 
     group.#state = members.length === 0 ? 'Empty' : 'Stable'
-    if (members.length > 0 && stored.leader === null) group.#beginRound(now, 'protocolChanged')
+    if (members.length > 0 && stored.leader === null) group.#prepareRebalance(now, 'protocolChanged')
     return group
   }
 
@@ -118,7 +118,10 @@ export class Group {
     return this.#members.values()
   }
 
-  /** True if the round waits for this member: it has not joined yet, or it leads the group and has not assigned the partitions yet. */
+  /**
+   * True if the rebalance waits for this member: it has not joined yet, or it leads the group and has not
+   * assigned the partitions yet.
+   */
   awaits({ id, joining, syncing }: Readonly<Member>): boolean {
     if (this.#state === 'PreparingRebalance') return joining === null
     return this.#state === 'CompletingRebalance' && id === this.#leader && syncing === null
@@ -140,7 +143,7 @@ export class Group {
     this.#isToStore = false
     const stored = this.storedForm(since)
     this.#answers.storing(stored)
-    if (this.#state === 'CompletingRebalance') this.#round = stored
+    if (this.#state === 'CompletingRebalance') this.#rebalanceResult = stored
     return stored
   }
 
@@ -195,10 +198,10 @@ export class Group {
     member.joining = ticket
     member.isNew = true
     member.heardUntil = now + NEW_MEMBER_MS
-    if (this.#state !== 'PreparingRebalance') return this.#beginRound(now, 'joined', [member], reason)
-    // The first round of an empty group waits longer each time a member joins.
-    if (now < this.#waitsFor) this.#waitsFor = Math.min(now + this.#initialDelayMs, this.#roundEnds)
-    this.#endRoundIfAllJoined(now)
+    if (this.#state !== 'PreparingRebalance') return this.#prepareRebalance(now, 'joined', [member], reason)
+    // The first rebalance of an empty group waits longer each time a member joins.
+    if (now < this.#waitsFor) this.#waitsFor = Math.min(now + this.#initialDelayMs, this.#rebalanceDeadline)
+    this.#maybeCompleteJoin(now)
   }
 
   #joinAgain(member: Member, request: JoinRequest, ticket: number, now: number): void {
@@ -211,8 +214,9 @@ export class Group {
     if (member.joining !== null) this.#answers.refuseJoin(member.joining, member.id, 'UNKNOWN_MEMBER_ID')
     if (goesOn) return this.#answerJoin(member, ticket, now)
     member.joining = ticket
-    if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now, isSame ? 'leaderRejoined' : 'subscriptionChanged', [member], request.reason)
+    if (this.#state === 'PreparingRebalance') this.#maybeCompleteJoin(now)
+    else
+      this.#prepareRebalance(now, isSame ? 'leaderRejoined' : 'subscriptionChanged', [member], request.reason)
   }
 
   /** Takes a static member back after a restart. It gets a new id, and keeps its partitions. */
@@ -237,8 +241,8 @@ export class Group {
     }
 
     member.joining = ticket
-    if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now, 'restarted', [member], request.reason)
+    if (this.#state === 'PreparingRebalance') this.#maybeCompleteJoin(now)
+    else this.#prepareRebalance(now, 'restarted', [member], request.reason)
   }
 
   sync(request: SyncRequest, ticket: number): void {
@@ -270,7 +274,7 @@ export class Group {
   /** Called when the state from {@link toStore} is stored. `isKept` is false if that failed: then clients get an error, and look for the coordinator. */
   stored(stored: StoredGroup, isKept: boolean, now: number): void {
     this.#answers.stored(stored, isKept)
-    if (this.#round !== stored) return
+    if (this.#rebalanceResult !== stored) return
     assert(this.#state !== 'PreparingRebalance', 'a new rebalance discards the assignments of the last')
     if (isKept) this.#state = 'Stable'
     for (const member of this.#members.values()) {
@@ -280,7 +284,7 @@ export class Group {
       member.syncing = null
       this.#isHeard(member, now)
     }
-    if (!isKept) this.#beginRound(now, 'assignmentNotStored')
+    if (!isKept) this.#prepareRebalance(now, 'assignmentNotStored')
   }
 
   /** Null: all is well. */
@@ -320,7 +324,7 @@ export class Group {
     cause: RebalanceCause,
   ): GroupError | null {
     if (this.#pending.delete(memberId)) {
-      this.#endRoundIfAllJoined(now)
+      this.#maybeCompleteJoin(now)
       return null
     }
     const instance = instanceOf(this.#members, instanceId)
@@ -342,16 +346,17 @@ export class Group {
   }
 
   #nextLook(): number {
-    if (this.#state === 'PreparingRebalance') return this.#haveAllJoined() ? this.#waitsFor : this.#roundEnds
-    return [...this.#members.values()].some(({ isAwaited }) => isAwaited) ? this.#roundEnds : NEVER
+    if (this.#state === 'PreparingRebalance')
+      return this.#haveAllJoined() ? this.#waitsFor : this.#rebalanceDeadline
+    return [...this.#members.values()].some(({ isAwaited }) => isAwaited) ? this.#rebalanceDeadline : NEVER
   }
 
   pass(now: number): void {
     for (const [id, until] of this.#pending) if (until <= now) this.#pending.delete(id)
-    // A new member may have waited for as long as it may when the round ends. It joins then.
-    this.#endRoundIfAllJoined(now)
+    // A new member may have waited for as long as it may when the join phase ends. It joins then.
+    this.#maybeCompleteJoin(now)
     const silent = [...this.#members.values()].filter(one => endOf(one) <= now)
-    const isOver = this.#state !== 'PreparingRebalance' && this.#roundEnds <= now
+    const isOver = this.#state !== 'PreparingRebalance' && this.#rebalanceDeadline <= now
     const late = isOver ? [...this.#members.values()].filter(({ isAwaited }) => isAwaited) : []
     this.#remove(
       [...new Set([...silent, ...late])],
@@ -364,7 +369,7 @@ export class Group {
     member.heardUntil = now + member.details.sessionTimeoutMs
   }
 
-  // Rounds.
+  // Rebalances.
 
   #remove(gone: readonly Member[], now: number, cause: RebalanceCause, reason?: string | null): void {
     if (gone.length === 0) return
@@ -373,11 +378,11 @@ export class Group {
       if (joining !== null) this.#answers.refuseJoin(joining, id, 'UNKNOWN_MEMBER_ID')
       if (syncing !== null) this.#answers.refuseSync(syncing, 'UNKNOWN_MEMBER_ID')
     }
-    if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
-    else this.#beginRound(now, cause, gone, reason)
+    if (this.#state === 'PreparingRebalance') this.#maybeCompleteJoin(now)
+    else this.#prepareRebalance(now, cause, gone, reason)
   }
 
-  #beginRound(
+  #prepareRebalance(
     now: number,
     cause: RebalanceCause,
     members: readonly Member[] = [],
@@ -391,30 +396,33 @@ export class Group {
       member.syncing = null
       this.#isHeard(member, now)
     }
-    this.#round = null
+    this.#rebalanceResult = null
     this.#waitsFor = this.#state === 'Empty' ? now + this.#initialDelayMs : now
     this.#state = 'PreparingRebalance'
-    this.#roundBegan = now
-    this.#endRoundIfAllJoined(now)
+    this.#rebalanceStartedAt = now
+    this.#maybeCompleteJoin(now)
   }
 
   #haveAllJoined(): boolean {
     return this.#pending.size === 0 && [...this.#members.values()].every(({ joining }) => joining !== null)
   }
 
-  #endRoundIfAllJoined(now: number): void {
+  #maybeCompleteJoin(now: number): void {
     if (this.#state !== 'PreparingRebalance') return
-    this.#roundEnds = this.#roundBegan + this.#patienceMs()
+    this.#rebalanceDeadline = this.#rebalanceStartedAt + this.#patienceMs()
     const isComplete = this.#haveAllJoined() && (now >= this.#waitsFor || this.#members.size === 0)
-    if (isComplete || now >= this.#roundEnds) this.#endRound(now)
+    if (isComplete || now >= this.#rebalanceDeadline) this.#completeJoin(now)
   }
 
   #patienceMs(): number {
     return Math.max(0, ...Array.from(this.#members.values(), ({ details }) => details.rebalanceTimeoutMs))
   }
 
-  /** Ends a round. Members that have not joined are removed, but not static ones: they may be back before their sessions end. */
-  #endRound(now: number): void {
+  /**
+   * Ends the join phase of a rebalance. Members that have not joined are removed, but not static ones: they
+   * may be back before their sessions end.
+   */
+  #completeJoin(now: number): void {
     assert(this.#state === 'PreparingRebalance', 'a generation ends only in a rebalance')
     for (const { id, joining, details } of this.#members.values())
       if (joining === null && details.instanceId === null) this.#members.delete(id)
@@ -429,7 +437,7 @@ export class Group {
     this.#protocol = electProtocol(members.map(({ details }) => details.protocols))
     if (!joined.some(({ id }) => id === this.#leader)) this.#leader = joined[0]!.id
     this.#state = 'CompletingRebalance'
-    this.#roundEnds = now + this.#patienceMs()
+    this.#rebalanceDeadline = now + this.#patienceMs()
 
     for (const member of joined) {
       this.#answerJoin(member, member.joining!, now)
@@ -438,11 +446,14 @@ export class Group {
     }
   }
 
-  /** Prolongs a round to which no member has come. Static members that are left keep their partitions until their sessions end. */
+  /**
+   * Prolongs a rebalance to which no member has come. Static members that are left keep their partitions
+   * until their sessions end.
+   */
   #goOnWaiting(now: number): void {
     this.#waitsFor = now
-    this.#roundBegan = now
-    this.#roundEnds = now + Math.max(this.#patienceMs(), AGAIN_MS)
+    this.#rebalanceStartedAt = now
+    this.#rebalanceDeadline = now + Math.max(this.#patienceMs(), AGAIN_MS)
   }
 
   #becomeEmpty(): void {

@@ -7,7 +7,7 @@ export type Joined = {
   /** Member ids that were given to clients which have not joined with them yet. */
   readonly pending: ReadonlyMap<string, unknown>
   readonly protocolType: string | null
-  /** True: the members are joining anew. */
+  /** True: the group is preparing a rebalance, so the members are joining again. */
   readonly isRound: boolean
 }
 
@@ -27,7 +27,10 @@ export function joinFault(group: Joined, request: JoinRequest): GroupError | nul
   return others.length === 0 || fits ? null : 'INCONSISTENT_GROUP_PROTOCOL'
 }
 
-/** True if others fill the group. During a round only those count that have joined: so a group that is too large becomes smaller. */
+/**
+ * True if others fill the group. During a rebalance only those count that have joined: so a group that is too
+ * large becomes smaller.
+ */
 function isFull({ members, isRound }: Joined, request: JoinRequest): boolean {
   const counted = [...members.values()].filter(({ joining }) => !isRound || joining !== null)
   return counted.length >= request.groupMaxSize && !counted.some(member => isSame(member, request))

@@ -86,7 +86,7 @@ export type StoredGroup = {
   readonly generation: number
   readonly protocolType: string
   readonly protocol: string | null
-  /** Null: no member has shared out the partitions. If there are members, they have to join anew. */
+  /** Null: no member has shared out the partitions. If there are members, they have to join again. */
   readonly leader: string | null
   /** Start of this state, in epoch milliseconds. */
   readonly since: number

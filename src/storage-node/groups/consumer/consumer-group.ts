@@ -44,7 +44,8 @@ const DEFAULT_ASSIGNOR = 'uniform'
  *
  * No member waits for all others: members that a change does not concern go on reading.
  *
- * Members of the classic protocol can be in the group too. They hear that a round has begun, and each takes its next step when it joins anew.
+ * Members of the classic protocol can be in the group too. They hear that a rebalance has begun, and each
+ * takes its next step when it joins again.
  */
 export class ConsumerGroup {
   readonly #topics: Topics
@@ -198,7 +199,7 @@ export class ConsumerGroup {
     return [...this.#members.values()].find(({ details }) => details.instanceId === instanceId)
   }
 
-  /** Returns a new member, or one that begins anew. A static member has what it had before it was away. */
+  /** Returns a new member, or one that begins again. A static member has what it had before it was away. */
   #joining({ memberId: id, instanceId }: Pick<ConsumerHeartbeat, 'memberId' | 'instanceId'>): ConsumerMember {
     const before = this.#members.get(id) ?? this.#instance(instanceId)
     if (before !== undefined && before.id === id && before.holding.epoch !== AWAY) return before

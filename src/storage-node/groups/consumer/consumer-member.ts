@@ -44,7 +44,7 @@ export type ConsumerMember = {
   hasConfirmed: boolean
   /** The member's session ends if it is not heard until this time. */
   heardUntil: number
-  /** Time until which the member must do what it was asked for: give up partitions, or join anew. */
+  /** Time until which the member must do what it was asked for: give up partitions, or join again. */
   actsUntil: number
 }
 
@@ -86,7 +86,7 @@ export function newConsumerMember(id: string): ConsumerMember {
   }
 }
 
-/** True if partitions must be assigned anew because of this change. */
+/** True if partitions must be assigned again because of this change. */
 export function wantsOthers(before: ConsumerDetails, after: ConsumerDetails): boolean {
   const wish = ({ topicNames, pattern, assignor, viewer }: ConsumerDetails): string =>
     JSON.stringify([topicNames.toSorted(), pattern, assignor, pattern && viewer])

@@ -126,13 +126,13 @@ export class BulkChanges {
 
   /** In a transaction, so that the table has all requests that have come before. */
   #begin({ counters }: Transaction, step: Step, test: JobTest | null): Run {
-    const boundary = step.boundary ?? { offset: this.#store.schedule.held.end, sequence: counters.lastTurn }
+    const boundary = step.boundary ?? { offset: this.#store.queueLog.hosted.end, sequence: counters.lastTurn }
     const known = step.boundary && this.walks.get(step.id)
     const walk = known ?? this.walks.set(step.id, this.#select(step.wanted, test))
     if (step.boundary !== undefined && known === undefined) walk.awaited = null
     const stepped = {
       boundary,
-      now: this.#store.schedule.now,
+      now: this.#store.queueLog.now,
       tally: step.tally,
       left: 0,
       spared: 0,

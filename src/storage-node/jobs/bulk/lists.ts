@@ -55,7 +55,7 @@ export class Lists {
   /** It waits until what it has read is committed, and writes nothing. */
   async page(asked: Asked): Promise<Page> {
     const store = this.#store
-    store.schedule.followStart()
+    store.queueLog.followStart()
     const list = asked.from === 0 ? this.#begin(asked) : this.walks.get(asked.id)
     if (list === undefined) return 'lost'
     const { first, shown } = list

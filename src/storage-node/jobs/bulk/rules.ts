@@ -4,7 +4,7 @@ import { lastSetbackOf } from 'dmq-wire/rest/found-job'
 import { PHASES_OF, type Phase } from 'dmq-wire/rest/job-phases'
 import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
 import type { Boundary, Shown, Wanted } from '../../../shared/protocol/peers/bulk-messages.ts'
-import { generationIn } from '../log/run-id.ts'
+import { parseGeneration } from '../log/run-id.ts'
 import { isCancelled, isFinished, isRetrying, isRunnable, originOf, type Status } from '../rules/status.ts'
 
 /** `waitsForKey`: for a job that could run otherwise. */
@@ -32,7 +32,7 @@ export function wasThereAt({ serial, dataAt, revision }: Status, { offset, seque
 /** True for a job that was an unread event when the count was shown. Generations follow the time. */
 function wasUnreadAt(status: Status, { at, events }: Shown): boolean {
   const origin = originOf(status)
-  if (origin === undefined || generationIn(status.runId ?? '') > at) return false
+  if (origin === undefined || parseGeneration(status.runId ?? '') > at) return false
   return origin.offset < (events?.ends[origin.partition] ?? 0)
 }
 
@@ -54,7 +54,7 @@ function hasMatchedSince(status: Status, { phases, filter = {} }: Wanted, { at }
   return phases.includes('dead') || !mayHaveBeenDead(status, at)
 }
 
-/** A retry counts the attempts anew, and keeps the failures. It was done by the first failure that counts, at the latest. */
+/** A retry counts the attempts again, and keeps the failures. It was done by the first failure that counts, at the latest. */
 function mayHaveBeenDead({ failures = [], attempts, availableAt = 0 }: Status, at: number): boolean {
   if (failures.length <= attempts) return false
   return (attempts === 0 ? availableAt : failures.at(-attempts)!.at) > at

@@ -1,10 +1,10 @@
 import type { Soon } from 'dmq-wire/base/soon'
 import type { FlowCounts } from 'dmq-wire/rest/queue-view-schemas'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { hashOf } from '../log/job-keys.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'
-import type { Routine } from '../log/routine.ts'
 import type { Link } from '../rules/family.ts'
-import { familyOf, isLive, isUnborn, linkIndexOf } from '../rules/table/link-rows.ts'
+import { familyOf, isLive, isPendingChild, linkIndexOf } from '../rules/table/link-rows.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
 import { linkName, queueHashOf } from '../store/changes/flow-rows.ts'
@@ -24,7 +24,7 @@ import { deliverWithinQueue } from './short-way.ts'
 import { Staging } from './staging.ts'
 
 const WATCH_MS = 1_000
-/** An operator may have deleted the records of a schedule, of which no metadata tells. */
+/** An operator may have deleted the records of a queue log, of which no metadata tells. */
 const RECHECK_MS = 600_000
 const FAULTS_TOLD = 10
 
@@ -33,7 +33,7 @@ export type FlowsParts = Omit<InboxParts, 'store' | 'staging' | 'isConfirmed' | 
   readonly askForCapacity: AskForCapacity
 }
 
-/** What the leader of a schedule does for flows. No client has to stay alive for them. */
+/** What the leader of a queue log does for flows. No client has to stay alive for them. */
 export class Flows {
   readonly staging: Staging
   readonly inbox: Inbox
@@ -45,8 +45,8 @@ export class Flows {
   readonly #outboxes = { links: new Map<string, Outbox>(), reports: new Map<string, Outbox>() }
   /** The leader of each queue with children, and since when its confirmations count. */
   readonly #leaders = new Map<string, { readonly name: string; readonly since: number }>()
-  readonly #upkeep: Routine
-  readonly #orders: Routine
+  readonly #upkeep: BackgroundTask
+  readonly #orders: BackgroundTask
   /** False: the links that earlier leaders have left are not all due yet, so none counts as confirmed. */
   #isLoaded: boolean
   #isStopped = false
@@ -62,8 +62,8 @@ export class Flows {
     this.pending = new PendingChanges(store, { ...this.#outboxes, isKnown })
     const leftOf: LeftOf = (family, removes) => this.pending.leftOf(family, removes)
     this.inbox = new Inbox({ ...parts, store, staging: this.staging, isConfirmed, leftOf })
-    this.#upkeep = store.routine(broker.clock, () => this.#keepUp())
-    this.#orders = store.routine(broker.clock, async () => {
+    this.#upkeep = store.task(broker.clock, () => this.#keepUp())
+    this.#orders = store.task(broker.clock, async () => {
       await carryOutOrders(store, link => this.#isConfirmed(link))
       this.pending.moved()
     })
@@ -129,8 +129,8 @@ export class Flows {
       outboxes.add(outbox)
     }
     for (const outbox of outboxes)
-      if (outbox.isCutOff) outbox.routine.runWithin(WATCH_MS)
-      else void outbox.routine.run()
+      if (outbox.isCutOff) outbox.task.runWithin(WATCH_MS)
+      else void outbox.task.run()
   }
 
   /** Resolves when the links of deleted parents are gone, and all other orders are carried out. */
@@ -141,7 +141,7 @@ export class Flows {
   /** For those who watch a queue. Undefined: it has nothing to do with flows now. */
   async counts(): Promise<FlowCounts | undefined> {
     const store = this.#store
-    const { table, schedule } = store
+    const { table, queueLog } = store
     if (table.count('blocked') + table.count('links') + table.count('reports') === 0) return undefined
     const first = await store.statusAt(table.first('blocked'))
     const unsent = Object.values(this.#outboxes)
@@ -152,7 +152,7 @@ export class Flows {
     return {
       parents: table.count('blocked'),
       children: table.count('links'),
-      oldestParentMs: Math.max(0, schedule.now - (first?.availableAt ?? schedule.now)),
+      oldestParentMs: Math.max(0, queueLog.now - (first?.availableAt ?? queueLog.now)),
       unsent: unsent.slice(0, FAULTS_TOLD),
     }
   }
@@ -161,15 +161,15 @@ export class Flows {
   #noteLeader(queue: string): boolean {
     const { clock, clusterView } = this.#store.broker
     const { image } = clusterView
-    const schedule = logOfQueue(image, queue)
-    const name = schedule === null ? '' : `${schedule.id} ${image.partition(schedule.rows[0]!).leaderEpoch}`
+    const queueLog = logOfQueue(image, queue)
+    const name = queueLog === null ? '' : `${queueLog.id} ${image.partition(queueLog.rows[0]!).leaderEpoch}`
     const known = this.#leaders.get(queue)
     if (known?.name === name && clock.monotonic() < known.since + RECHECK_MS) return false
     this.#leaders.set(queue, { name, since: clock.monotonic() })
     return true
   }
 
-  /** Either schedule may have been restored to another moment than the other. So after a change of a leader all links are sent again. */
+  /** Either queue log may have been restored to another moment than the other. So after a change of a leader all links are sent again. */
   async #keepUp(): Promise<number> {
     const store = this.#store
     const { table } = store
@@ -206,7 +206,7 @@ export class Flows {
     const { table } = this.#store
     const rows = table
       .slice('links')
-      .filter(row => isLive(row) && !isUnborn(table, familyOf(row), linkIndexOf(row)))
+      .filter(row => isLive(row) && !isPendingChild(table, familyOf(row), linkIndexOf(row)))
     return outgoingOf('links', rows, names)
   }
 }

@@ -74,7 +74,7 @@ export class Inbox {
           if (!enter(transaction, request)) return null
           const isParent = item.type === 'add' && (item.jobs?.length ?? 0) > 1
           const context = {
-            takeRows: capacityCheck(transaction, () => this.#roomFor(isParent)),
+            takeRows: capacityCheck(transaction, () => this.#capacityFor(isParent)),
             staged,
           }
           return this.#takeOne(transaction, from, item, context)
@@ -115,7 +115,7 @@ export class Inbox {
     await takeEach(small)
   }
 
-  #roomFor(isParent: boolean): number {
+  #capacityFor(isParent: boolean): number {
     const { store } = this.#parts
     const { capacity } = store
     if (isParent) return capacity() + spareRowsOfParents(store)

@@ -1,4 +1,4 @@
-// Only the leader of a queue knows how many jobs its keys have. So it is asked for room before a flow with children there is accepted.
+// Only the leader of a queue knows how many jobs its keys have. So it is asked for space before a flow with children there is accepted.
 
 import type { Change, ChangeError, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import type { Content } from 'dmq-wire/rest/record-schemas'
@@ -9,7 +9,7 @@ import { holdKeyCapacity, type KeyCapacityRequest } from '../../../shared/protoc
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { logOfQueue } from '../log/log-of-queue.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import type { ChangeRequest, HeldCapacity } from '../store/changes/requests.ts'
+import type { ChangeRequest, ReservedCapacity } from '../store/changes/requests.ts'
 import { eraOf } from '../store/counters.ts'
 import { partsOf } from '../store/keys/key-cap.ts'
 import { keyIn } from '../store/keys/key-rows.ts'
@@ -22,12 +22,12 @@ import type { Store } from '../store/store.ts'
 export const WAIT_MS = { needed: 3_000, optional: 1_000 }
 
 type Verdicts = (ChangeError | null)[] | Unknown
-export type AskForCapacity = (schedule: Topic, asked: KeyCapacityRequest) => Promise<Verdicts>
+export type AskForCapacity = (queueLog: Topic, asked: KeyCapacityRequest) => Promise<Verdicts>
 
 /** `index`: of its change. */
 type Asked = KeyCapacityRequest['flows'][number] & { readonly index: number }
 
-/** `refused`: indexes of changes. `held`: the flows for which it holds room, or may. */
+/** `refused`: indexes of changes. `held`: the flows for which it holds space, or may. */
 type Answer = {
   readonly queue: string
   readonly isSilent: boolean
@@ -53,7 +53,7 @@ export class KeyCapacity {
   }
 
   /** Throws `NotLeaderOrNotReady` if a queue with a limit does not answer. */
-  async take({ body, faults: refused }: ChangeRequest): Promise<HeldCapacity> {
+  async take({ body, faults: refused }: ChangeRequest): Promise<ReservedCapacity> {
     // Flows that cannot be stored would fill the keys of other queues for as long as their senders try.
     if (!this.#store.isCommitting) throw new NotLeaderOrNotReady()
     const byQueue = new Map<string, Asked[]>()
@@ -61,7 +61,7 @@ export class KeyCapacity {
       if (refused?.[index] === undefined) await this.#collect(byQueue, change, index)
 
     const answers = await Promise.all(Array.from(byQueue, ([queue, flows]) => this.#answerOf(queue, flows)))
-    const capacity: HeldCapacity = {
+    const capacity: ReservedCapacity = {
       faults: Object.fromEntries(answers.flatMap(({ refused }) => [...refused])),
       isInDoubt: results => isInDoubt(answers, results),
       settle: added => Promise.all(answers.map(answer => this.#giveBack(answer, added))),
@@ -74,12 +74,12 @@ export class KeyCapacity {
   }
 
   async #collect(byQueue: Map<string, Asked[]>, { add, attach, end }: Change, index: number): Promise<void> {
-    const { queue: own, schedule } = this.#store
+    const { queue: own, queueLog } = this.#store
     const { id = '', descendants = [] } = add ?? attach ?? end ?? {}
     if (descendants.every(({ queue }) => queue === own)) return
     const key = add === undefined ? await this.#keyOf(id) : add.key
-    // A queue that is created anew has the name and the leader epochs of the old one.
-    const ticket = `${schedule.held.topicId} ${eraOf(await this.#store.counters())} ${++this.#tickets}`
+    // A queue that is created again has the name and the leader epochs of the old one.
+    const ticket = `${queueLog.hosted.topicId} ${eraOf(await this.#store.counters())} ${++this.#tickets}`
     for (const [queue, parts] of Map.groupBy(partsOf(key, descendants), part => part.queue)) {
       if (queue === own) continue
       if (!byQueue.has(queue)) byQueue.set(queue, [])
@@ -118,15 +118,15 @@ export class KeyCapacity {
 
   async #ask(queue: string, asked: KeyCapacityRequest, waitMs: number): Promise<Verdicts> {
     const { clusterView, peerClient, clock, timeouts } = this.#store.broker
-    const schedule = logOfQueue(clusterView.image, queue)
-    if (schedule === null) return UNKNOWN
-    const leader = peerClient.leaderOf({ topicId: schedule.id, partition: 0 })
+    const queueLog = logOfQueue(clusterView.image, queue)
+    if (queueLog === null) return UNKNOWN
+    const leader = peerClient.leaderOf({ topicId: queueLog.id, partition: 0 })
     if (typeof leader !== 'number') return UNKNOWN
     // Not in a usual slot. The flows that two nodes pass on to each other may have them all, and wait for this.
     const asking =
       leader === clusterView.brokerId
-        ? this.#askHere(schedule, asked)
-        : peerClient.askForCapacity(leader, holdKeyCapacity, { topicId: schedule.id, ...asked })
+        ? this.#askHere(queueLog, asked)
+        : peerClient.askForCapacity(leader, holdKeyCapacity, { topicId: queueLog.id, ...asked })
     return (await within<Verdicts | null>(asking, timeoutOf(clock, waitMs), timeouts, null)) ?? UNKNOWN
   }
 }

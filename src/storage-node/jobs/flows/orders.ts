@@ -2,7 +2,7 @@
 
 import type { Link } from '../rules/family.ts'
 import { CHILD_STATES, familyAfter, retriedLink } from '../rules/family.ts'
-import { isUnborn, linkIndexOf, linkRowsOf } from '../rules/table/link-rows.ts'
+import { isPendingChild, linkIndexOf, linkRowsOf } from '../rules/table/link-rows.ts'
 import type { StoredLink, StoredOrder } from '../store/changes/flow-rows.ts'
 import {
   dropLink,
@@ -59,7 +59,7 @@ async function goOn(
     }
     const reading = transaction.run(own => own.valueAt<StoredLink>(row, 'link'))
     const link = reading instanceof Promise ? await reading : reading
-    if (link === undefined || isUnborn(store.table, link.family, link.index)) continue
+    if (link === undefined || isPendingChild(store.table, link.family, link.index)) continue
     if (order.type !== 'retry') passOn(transaction, order, link, isConfirmed(link))
     const retried = family && retriedLink(link)
     if (retried == null) continue

@@ -1,11 +1,11 @@
 import { backoffMs } from 'dmq-wire/base/backoff'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { FlowItem, FlowResult, Left } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { logOfQueue, mayGetLog } from '../log/log-of-queue.ts'
-import type { Routine } from '../log/routine.ts'
 import { familyOf, isLeaving, isLive } from '../rules/table/link-rows.ts'
 import type { Row } from '../rules/table/status-table.ts'
 import type { StoredLink, StoredReport } from '../store/changes/flow-rows.ts'
@@ -23,7 +23,7 @@ const RETRY_MS = { first: 2, max: 200 }
 /** The reports for a deleted queue wait this long for its restore. After a later one, the children that are no longer kept run again. */
 const ORPHANED_MS = 86_400_000
 
-export type Carry = (schedule: Topic, request: Carried) => Promise<CarryResponse | Unknown>
+export type Carry = (queueLog: Topic, request: Carried) => Promise<CarryResponse | Unknown>
 
 /** A row as it was when its item was made. */
 type Sent = {
@@ -45,7 +45,7 @@ export type OutboxParts = {
  * about it can arrive any more.
  */
 export class Outbox {
-  readonly routine: Routine
+  readonly task: BackgroundTask
   readonly due = new DueRows()
   /** Why the last request has failed as a whole. */
   #failure: { readonly reason: string; readonly isStuck: boolean } | null = null
@@ -70,7 +70,7 @@ export class Outbox {
     this.#parts = parts
     this.#about = about
     this.#queue = queue
-    this.routine = store.routine(store.broker.clock, () => this.#sendAll())
+    this.task = store.task(store.broker.clock, () => this.#sendAll())
   }
 
   /** Why its queue does not take what is due; null: it does. */
@@ -124,7 +124,7 @@ export class Outbox {
   }
 
   async #sendAll(): Promise<number> {
-    while (this.due.size > 0 && this.#store.schedule.isOurs) {
+    while (this.due.size > 0 && this.#store.queueLog.isOurs) {
       const pauseMs = await this.#sendSome()
       this.#parts.moved()
       if (pauseMs > 0) return pauseMs
@@ -137,16 +137,16 @@ export class Outbox {
     const store = this.#store
     const { image } = store.broker.clusterView
     const from = store.queue
-    if (!store.schedule.isOfQueue)
-      return this.#failed(`only ${scheduleNameOf(from)} runs the flows of ${from}`)
-    const schedule = logOfQueue(image, this.#queue)
-    if (schedule === null && !mayGetLog(image, this.#queue)) return this.#waitForQueue()
+    if (!store.queueLog.isOfQueue)
+      return this.#failed(`only ${queueLogNameOf(from)} runs the flows of ${from}`)
+    const queueLog = logOfQueue(image, this.#queue)
+    if (queueLog === null && !mayGetLog(image, this.#queue)) return this.#waitForQueue()
     this.#missingSince = null
-    if (schedule === null) return this.#failed('it is a copy that is not promoted, or is being migrated')
+    if (queueLog === null) return this.#failed('it is a copy that is not promoted, or is being migrated')
     const all = this.#replaces === undefined ? [] : await this.#next()
     if (all.length === 0 && this.#replaces !== undefined) return 0
     await store.caughtUp()
-    const response = await this.#parts.carry(schedule, {
+    const response = await this.#parts.carry(queueLog, {
       from,
       about: this.#about,
       session: eraOf(await store.counters()),
@@ -154,7 +154,7 @@ export class Outbox {
       sequence: ++this.#sequence,
       items: all.map(({ item }) => item),
     })
-    if (response === UNKNOWN) return this.#failed(`${schedule.name} has no leader that is ready`, false)
+    if (response === UNKNOWN) return this.#failed(`${queueLog.name} has no leader that is ready`, false)
     const { session, results } = response
     if (results === null) {
       // A deposed leader cannot prove this, and so never takes the session back from its successor.

@@ -57,7 +57,7 @@ export class PendingChanges {
     return {
       families: [],
       reports: [],
-      upTo: { from, end: this.#store.schedule.held.end, family: lastFamily },
+      upTo: { from, end: this.#store.queueLog.hosted.end, family: lastFamily },
     }
   }
 

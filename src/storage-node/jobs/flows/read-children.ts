@@ -2,7 +2,7 @@ import type { ChildrenBody, ChildrenPage } from 'dmq-wire/rest/flow-schemas'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { CHILD_STATES, childCount } from '../rules/family.ts'
 import { endRule } from '../rules/status.ts'
-import { isUnborn, linkIndexAt, linkIndexOf, linkRowsOf } from '../rules/table/link-rows.ts'
+import { isPendingChild, linkIndexAt, linkIndexOf, linkRowsOf } from '../rules/table/link-rows.ts'
 import type { StoredLink } from '../store/changes/flow-rows.ts'
 import { linkName, resultOf } from '../store/changes/flow-rows.ts'
 import { jobOf } from '../store/find-job.ts'
@@ -36,11 +36,14 @@ export async function readChildren(
   let bytes = 0
   for (const [i, row] of rows.entries()) {
     if (i === limit || bytes >= LISTED_BYTES) return { ...page, next: linkIndexOf(rows[i - 1]!) }
-    // Compaction may remove a record that has been replaced during this read.
+    // Look the row up again, because the link may have been rewritten during this read, and compaction may
+    // remove its old record.
     const link = await store.valueAt<StoredLink>(table.get(row.id), 'link')
-    if (link === undefined || link.state === 'leaving' || isUnborn(table, link.family, link.index)) continue
+    if (link === undefined || link.state === 'leaving' || isPendingChild(table, link.family, link.index))
+      continue
     const result = await store.read(reader => resultOf(reader, linkName(link), link))
-    // Without its result it would tell of a handler that has returned nothing.
+    // Listing the child without its result would wrongly suggest that its handler returned nothing. The error
+    // makes the caller retry.
     if (link.isResultApart && result === undefined) throw new NotLeaderOrNotReady()
     const { ifFailed, reason = null } = link
     page.children.push({

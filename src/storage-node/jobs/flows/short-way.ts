@@ -35,7 +35,7 @@ export function deliverWithinQueue(open: OpenTransaction, { isConfirmed, isDue }
         store.table.withHighHalf(one.high) === undefined &&
         !isDue(one),
     )
-  return own.length === 0 || !store.schedule.isOfQueue ? undefined : deliverAll(open, own, isConfirmed)
+  return own.length === 0 || !store.queueLog.isOfQueue ? undefined : deliverAll(open, own, isConfirmed)
 }
 
 async function deliverAll(

@@ -5,7 +5,7 @@ import { unlessNotReady } from '../log/not-ready.ts'
 import { rowsBelow } from '../rules/flow-rows-needed.ts'
 import type { Status } from '../rules/status.ts'
 import { endRule } from '../rules/status.ts'
-import { placingOfUnborn, unbornOf, unbornRowsOf } from '../rules/table/link-rows.ts'
+import { pendingChildOf, pendingChildRowsOf, placingOfPendingChild } from '../rules/table/link-rows.ts'
 import { withoutLimit } from '../store/capacity.ts'
 import {
   asNewParent,
@@ -93,7 +93,7 @@ export class Staging {
     const begun = await store.write(transaction => {
       const found = parentOf(transaction)
       if (found === undefined || store.broker.writeFault !== null) return undefined
-      // It counts as the change does. If that found room for links that are not staged, it would refuse them as too large.
+      // It counts as the change does. If that found space for links that are not staged, it would refuse them as too large.
       const rows = newRowsOf(store, 'list' in found ? found : null, descendants)
       if (rows > 0 && store.capacity() + spareRows < rows + rowsBelow(descendants)) return undefined
       const parent = 'list' in found ? asParent(transaction, found, bullmqQueue) : found
@@ -107,7 +107,7 @@ export class Staging {
         end: before.next + links.length,
       }
       if ('list' in found) transaction.put({ ...found, children: staged.family })
-      const placing = placingOfUnborn({ ...staged, family: before.number })
+      const placing = placingOfPendingChild({ ...staged, family: before.number })
       transaction.setRow('unborn', `${before.number} ${staged.from}`, {}, placing)
       return { links, staged }
     })
@@ -147,8 +147,8 @@ export class Staging {
     const store = this.#store
     while (store.table.count('unborn') > 0)
       await store.writeMany(async transaction => {
-        const unborn = unbornOf(store.table.first('unborn')!)
-        const rows = unbornRowsOf(store.table, unborn, DISCARDS_AT_ONCE)
+        const unborn = pendingChildOf(store.table.first('unborn')!)
+        const rows = pendingChildRowsOf(store.table, unborn, DISCARDS_AT_ONCE)
         if (rows.length === 0) transaction.deleteRow('unborn', `${unborn.family} ${unborn.from}`)
         for (const row of rows) {
           const link = await store.valueAt<StoredLink>(row, 'link')

@@ -2,7 +2,7 @@
 
 import type { FlowItem, FlowResult } from '../../../shared/protocol/peers/flow-messages.ts'
 import type { Link } from '../rules/family.ts'
-import { isUnborn } from '../rules/table/link-rows.ts'
+import { isPendingChild } from '../rules/table/link-rows.ts'
 import type { StoredLink } from '../store/changes/flow-rows.ts'
 import { linkName } from '../store/changes/flow-rows.ts'
 import type { Transaction } from '../store/transaction.ts'
@@ -20,7 +20,7 @@ export function takeReport(
 ): FlowResult {
   const { family, id, token, round } = report
   const link = transaction.row<StoredLink>('link', linkName({ family, queue, id }))
-  if (link?.token !== token || isUnborn(transaction.store.table, family, link.index)) return 'done'
+  if (link?.token !== token || isPendingChild(transaction.store.table, family, link.index)) return 'done'
   if (report.probe !== undefined) return passUp(transaction, link, report.probe)
   // Its child forgets a report that is taken. An add that is still on its way would then bring it back.
   if (!isConfirmed(link, transaction)) return 'later'

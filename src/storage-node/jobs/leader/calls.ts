@@ -8,7 +8,7 @@ import { readChildren } from '../flows/read-children.ts'
 import { takenUntilOf } from '../log/id-holders.ts'
 import { endAll } from '../store/changes/acknowledgements.ts'
 import { isBackedUp } from '../store/durable/event-rows.ts'
-import { holdCapacity } from '../store/keys/key-cap.ts'
+import { reserveCapacity } from '../store/keys/key-cap.ts'
 import { setKey } from '../store/keys/key-rows.ts'
 import { listKeys, viewOfKey } from '../store/keys/key-views.ts'
 import { listStatuses } from '../store/reads/phases.ts'
@@ -95,7 +95,7 @@ export const LEADER_CALLS = {
     if (step.boundary === undefined && step.wanted.phases.includes('dead')) await migration.requireDeadJobs()
     return bulkChanges.step(step)
   }),
-  takenUntil: call(messages.askTakenUntil, async ({ store }, { id }) => takenUntilOf(store.schedule, id)),
+  takenUntil: call(messages.askTakenUntil, async ({ store }, { id }) => takenUntilOf(store.queueLog, id)),
   listKeys: call(messages.listKeys, ({ store }, { asked }) => listKeys(store, asked)),
   setKey: call(messages.setKey, ({ store }, { body }) =>
     store.committed(async () => {
@@ -126,5 +126,5 @@ export const LEADER_CALLS = {
     },
     { ...ONCE, slots: 'flowCarry' },
   ),
-  holdKeyCapacity: call(messages.holdKeyCapacity, ({ store }, asked) => holdCapacity(store, asked), ONCE),
+  holdKeyCapacity: call(messages.holdKeyCapacity, ({ store }, asked) => reserveCapacity(store, asked), ONCE),
 }

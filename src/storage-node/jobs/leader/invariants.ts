@@ -15,7 +15,7 @@ import { isWaiter } from '../store/durable/waiters.ts'
 import type { Store } from '../store/store.ts'
 import type { Written } from '../store/transaction.ts'
 import { sumOf } from '../subscription/cursor.ts'
-import type { HeldLocks } from '../workers/held-locks.ts'
+import type { ActiveLocks } from '../workers/active-locks.ts'
 
 type Counted = 'waiting' | 'retrying' | 'scheduled' | 'parents'
 
@@ -29,24 +29,24 @@ const LANE_COUNTS: readonly (readonly [List | DelayedPart, Counted])[] = [
 
 export class Invariants {
   readonly #store: Store
-  readonly #locks: HeldLocks
+  readonly #locks: ActiveLocks
   /** The families of the parents that this leader has written, by their ids. */
   readonly #families = new Map<string, Family>()
   #rows: number
 
-  constructor(store: Store, locks: HeldLocks) {
+  constructor(store: Store, locks: ActiveLocks) {
     this.#store = store
     this.#locks = locks
     this.#rows = countJobsAndLinks(store.table)
   }
 
-  /** To be called after each transaction, when all rooms have followed it. */
+  /** To be called after each transaction, when all modules have followed it. */
   check(written: Written): void {
-    const { table, schedule } = this.#store
+    const { table, queueLog } = this.#store
     this.#checkCapacity(written)
     if (table.watcher instanceof KeyLanes) checkLanes(table, table.watcher, this.#locks.droppedCount)
     // Rows whose records an operator has deleted leave without a transaction.
-    if (schedule.held.start > 0) return
+    if (queueLog.hosted.start > 0) return
     if (this.#locks.isLoaded) checkLocks(this.#store, this.#locks)
     this.#checkLinks(written)
     checkNames(this.#store, written)
@@ -109,7 +109,7 @@ function countJobsAndLinks(table: StatusTable): number {
   return LISTS.reduce((sum, list) => sum + (isJobList(list) || list === 'links' ? table.count(list) : 0), 0)
 }
 
-function checkLocks(store: Store, locks: HeldLocks): void {
+function checkLocks(store: Store, locks: ActiveLocks): void {
   const rows = store.table.count('active')
   assert(locks.size === rows, `${locks.size} locks are held, and ${rows} rows have one`)
   for (const { id, keyHash } of locks.all) {

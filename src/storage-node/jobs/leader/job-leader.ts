@@ -10,10 +10,10 @@ import { BulkChanges } from '../bulk/bulk-changes.ts'
 import { Lists } from '../bulk/lists.ts'
 import type { FlowsParts } from '../flows/flows.ts'
 import { Flows } from '../flows/flows.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { unfinishedRowOf } from '../log/id-holders.ts'
 import { unlessNotReady } from '../log/not-ready.ts'
 import type { Delivered } from '../log/own-records.ts'
-import type { Routine } from '../log/routine.ts'
 import { Migration } from '../migration/migration.ts'
 import type { OldLetters } from '../migration/old-letters.ts'
 import { EventOutbox } from '../outbox/published-events.ts'
@@ -43,7 +43,7 @@ export type JobLeaderParts = {
   readonly freeCapacity: (rows: number) => Promise<void>
 }
 
-/** Wires the rooms that work on the jobs of one queue, at its leader. `calls.ts` has what can be asked of them. */
+/** Wires the modules that work on the jobs of one queue, at its leader. `calls.ts` has what can be asked of them. */
 export class JobLeader implements RunTaker {
   /** Sends that have stored nothing, since their ids were taken. */
   duplicates = 0
@@ -62,7 +62,7 @@ export class JobLeader implements RunTaker {
   readonly readers = new Set<number>()
   readonly #parts: JobLeaderParts
   readonly promotion: Promotion
-  readonly #upkeep: Routine
+  readonly #upkeep: BackgroundTask
   readonly #invariants: Invariants | null
   #rules: ShareRules
 
@@ -89,7 +89,7 @@ export class JobLeader implements RunTaker {
     this.history = new JobHistory(store, () => this.flows.ordersDone(), this.migration)
     this.jobSchedulers = new JobSchedulers(store)
     this.promotion = new Promotion(store)
-    this.#upkeep = store.routine(parts.broker.expiryClock, () => {
+    this.#upkeep = store.task(parts.broker.expiryClock, () => {
       this.bulkChanges.walks.dropOld()
       this.lists.walks.dropOld()
       return keepUp(store, this.history)
@@ -117,7 +117,7 @@ export class JobLeader implements RunTaker {
   }
 
   stop(): void {
-    this.store.stopRoutines()
+    this.store.stopTasks()
     this.dispatch.stop()
     this.flows.stop()
     this.#wakeReaders()
@@ -138,7 +138,7 @@ export class JobLeader implements RunTaker {
     const { effects, hasEvents } = written
     // Not within the commit.
     if (hasEvents)
-      store.schedule.held.whenCommitted(store.schedule.held.end, () =>
+      store.queueLog.hosted.whenCommitted(store.queueLog.hosted.end, () =>
         queueMicrotask(() => this.#wakeReaders()),
       )
     for (const move of effects.of('move')) {
@@ -155,7 +155,7 @@ export class JobLeader implements RunTaker {
   }
 
   #wakeReaders(): void {
-    const { topicId } = this.store.schedule.held
+    const { topicId } = this.store.queueLog.hosted
     for (const brokerId of this.readers)
       void this.#parts.broker.peerClient.ask(brokerId, messages.wakeEventReaders, { topicId })
     this.readers.clear()

@@ -9,7 +9,7 @@ import { NotLeaderOrNotReady } from '../log/not-ready.ts'
 import { WaitingLine } from '../workers/waiting-line.ts'
 import type { LeaderCall } from './calls.ts'
 import { LEADER_CALLS } from './calls.ts'
-import type { Schedules } from './schedules.ts'
+import type { QueueLogs } from './queue-logs.ts'
 
 /** A wake may be lost, and a leader that is missing sends none. */
 const POLL_MS = 1_000
@@ -23,19 +23,19 @@ export type LeaderRequest<Name extends keyof Calls> = Omit<Parameters<Calls[Name
 export type LeaderResponse<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]['serve']>>
 type AnyCall = LeaderCall<{ readonly topicId: string }, unknown>
 
-/** Brings requests about jobs to the leader of their schedule, and answers those for the schedules that this node leads. */
+/** Brings requests about jobs to the leader of their queue log, and answers those for the queue logs that this node leads. */
 export class QueueLeaders {
   readonly #broker: Broker
-  readonly #schedules: Schedules
-  /** Those who wait here for events, by the id of the schedule. */
+  readonly #queueLogs: QueueLogs
+  /** Those who wait here for events, by the id of the queue log. */
   readonly #readers = new Map<string, WaitingLine>()
   #isStopped = false
 
   #calls = 0
 
-  constructor(broker: Broker, schedules: Schedules) {
+  constructor(broker: Broker, queueLogs: QueueLogs) {
     this.#broker = broker
-    this.#schedules = schedules
+    this.#queueLogs = queueLogs
     for (const call of Object.values(LEADER_CALLS) as unknown as AnyCall[])
       broker.peers.serve(call.message, request => this.#serve(call, request))
     broker.peers.serve(messages.wakeEventReaders, async ({ topicId }) => {
@@ -44,11 +44,11 @@ export class QueueLeaders {
     })
   }
 
-  /** Resolves with null if this node does not lead the schedule, or is not ready. */
+  /** Resolves with null if this node does not lead the queue log, or is not ready. */
   async #serve(call: AnyCall, request: { readonly topicId: string }, left?: EndSignal): Promise<unknown> {
     const broker = this.#broker
     const partition = broker.led(broker.clusterView.image.topicById(request.topicId), 0)
-    const led = 'refused' in partition ? null : await this.#schedules.loaded(partition.held)
+    const led = 'refused' in partition ? null : await this.#queueLogs.loaded(partition.hosted)
     const leader = led && (led.queue ?? (await led.migrated()))
     try {
       return leader && (await call.serve(leader, request, left))
@@ -58,7 +58,7 @@ export class QueueLeaders {
     }
   }
 
-  /** Makes one of {@link LEADER_CALLS} at the leader of a schedule. `timeoutMs` 0: it asks once. `left` reaches only a leader at this node. */
+  /** Makes one of {@link LEADER_CALLS} at the leader of a queue log. `timeoutMs` 0: it asks once. `left` reaches only a leader at this node. */
   async ask<Name extends keyof Calls>(
     name: Name,
     { id: topicId }: Pick<Topic, 'id'>,
@@ -89,8 +89,8 @@ export class QueueLeaders {
   }
 
   /** Only a request that names its client can be repeated safely. */
-  change(schedule: Topic, request: LeaderRequest<'change'>): Promise<Changed | Unknown> {
-    return this.ask('change', schedule, request, request.body.client === undefined ? 0 : undefined)
+  change(queueLog: Topic, request: LeaderRequest<'change'>): Promise<Changed | Unknown> {
+    return this.ask('change', queueLog, request, request.body.client === undefined ? 0 : undefined)
   }
 
   /** Names one attempt to get jobs of a queue, among those of all nodes. */
@@ -99,8 +99,8 @@ export class QueueLeaders {
   }
 
   /** Gives back what a worker holds in a queue; with `call`, only what that has got. */
-  giveBack(schedule: Topic, worker: string, call: string | null): Promise<boolean | Unknown> {
-    return this.ask('giveBack', schedule, { worker, call }, call === null ? undefined : GIVE_BACK_TIMEOUT_MS)
+  giveBack(queueLog: Topic, worker: string, call: string | null): Promise<boolean | Unknown> {
+    return this.ask('giveBack', queueLog, { worker, call }, call === null ? undefined : GIVE_BACK_TIMEOUT_MS)
   }
 
   /** Resolves as soon as there are events, or a gap. `check` throws if the caller may not have them any more. */

@@ -1,4 +1,4 @@
-// One list of all that repeats in a schedule: its own repeating jobs, and the job schedulers of BullMQ.
+// One list of all that repeats in a queue log: its own repeating jobs, and the job schedulers of BullMQ.
 
 import { schedulerJobId } from 'dmq-wire/rest/bullmq-schedulers'
 import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
@@ -11,14 +11,14 @@ import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import { hashOf } from '../log/job-keys.ts'
 import { NotLeaderOrNotReady, unlessNotReady } from '../log/not-ready.ts'
-import { repeatNameIn } from '../log/own-records.ts'
-import type { ScheduleLeader } from '../log/schedule-leader.ts'
+import { parseRepeatName } from '../log/own-records.ts'
+import type { QueueLogLeader } from '../log/queue-log-leader.ts'
 import { nextUnlessPaused } from '../repeating/repeat-rules.ts'
 import type { Repeat } from '../repeating/repeating-jobs.ts'
 import { runsFrom } from '../repeating/times/run-times.ts'
 import type { FoundScheduler } from '../store/reads/job-schedulers.ts'
 import { LISTED_BYTES } from '../store/reads/views.ts'
-import type { LedSchedule } from './led-schedule.ts'
+import type { LedQueueLog } from './led-queue-log.ts'
 
 const RUNS_SHOWN = 3
 /** The position of a run has at most 15 digits. */
@@ -28,15 +28,15 @@ type Request = RequestIn<typeof messages.listRepeats>
 type Listed = { readonly view: RepeatView; readonly hash: number; readonly bytes: number }
 
 /** Null: not now. */
-export function listRepeats(led: LedSchedule, request: Request): Promise<RepeatList | null> {
-  led.schedule.followStart()
+export function listRepeats(led: LedQueueLog, request: Request): Promise<RepeatList | null> {
+  led.queueLog.followStart()
   return unlessNotReady(pageOf(led, request), null)
 }
 
-async function pageOf(led: LedSchedule, request: Request): Promise<RepeatList> {
-  const { schedule, queue: tracked } = led
+async function pageOf(led: LedQueueLog, request: Request): Promise<RepeatList> {
+  const { queueLog, queue: tracked } = led
   const ofBullmq = (await tracked?.jobSchedulers.summary())?.count ?? 0
-  const list: RepeatList = { count: schedule.repeats.size + ofBullmq, repeats: [], next: null }
+  const list: RepeatList = { count: queueLog.repeats.size + ofBullmq, repeats: [], next: null }
   let bytes = 0
   let lastHash = request.after
   for await (const one of merged(ownRepeats(led, request), jobSchedulers(led, request))) {
@@ -49,7 +49,7 @@ async function pageOf(led: LedSchedule, request: Request): Promise<RepeatList> {
     lastHash = one.hash
   }
   // Notes are read before they are committed.
-  if (ofBullmq > 0 && !(await schedule.committed())) throw new NotLeaderOrNotReady()
+  if (ofBullmq > 0 && !(await queueLog.committed())) throw new NotLeaderOrNotReady()
   return list
 }
 
@@ -67,39 +67,39 @@ async function* merged(
 }
 
 async function* ownRepeats(
-  { schedule, repeating }: LedSchedule,
+  { queueLog, repeating }: LedQueueLog,
   { name, after }: Request,
 ): AsyncGenerator<Listed> {
   for await (const found of repeating.list(name, after)) {
     if (found === null) throw new NotLeaderOrNotReady()
     // A name means the repeating job, also if a job scheduler has it too. So that comes first.
     const hash = name === undefined ? found.hash : 0
-    yield { view: repeatView(found, schedule), hash, bytes: contentBytes(found.record) }
+    yield { view: repeatView(found, queueLog), hash, bytes: contentBytes(found.record) }
   }
 }
 
 /** They belong to the queue with the name of the target. */
 async function* jobSchedulers(
-  { schedule, queue: tracked }: LedSchedule,
+  { queueLog, queue: tracked }: LedQueueLog,
   { name, after }: Request,
 ): AsyncGenerator<Listed> {
   if (tracked === null) return
   for await (const found of tracked.jobSchedulers.list(name, after))
-    yield { view: schedulerView(found, schedule), hash: found.hash, bytes: JSON.stringify(found).length }
+    yield { view: schedulerView(found, queueLog), hash: found.hash, bytes: JSON.stringify(found).length }
 }
 
-function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): RepeatView {
+function repeatView({ record, state }: Repeat, queueLog: QueueLogLeader): RepeatView {
   const { timing, overlap, last, previous = [], skipped, skippedInARow, isPaused = false } = state
   const { key, value, headers = [] } = deliveredForm(record)
   return {
-    name: repeatNameIn(record.key!).toString(),
+    name: parseRepeatName(record.key!).toString(),
     cron: null,
     zone: null,
     everyMs: null,
     ...timing,
     overlap,
-    nextRuns: runsFrom(timing, nextUnlessPaused(state, schedule.now), RUNS_SHOWN),
-    queue: schedule.targetName,
+    nextRuns: runsFrom(timing, nextUnlessPaused(state, queueLog.now), RUNS_SHOWN),
+    queue: queueLog.targetName,
     isPaused,
     lastRun: last ?? null,
     lastRuns: last === undefined ? [] : [last, ...previous],
@@ -116,7 +116,7 @@ function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): Repeat
 /** BullMQ's workers compute each further time by their own rules, so only the stored one is told. */
 function schedulerView(
   { id, next, fields, last = [] }: FoundScheduler,
-  { targetName }: ScheduleLeader,
+  { targetName }: QueueLogLeader,
 ): RepeatView {
   const { name, pattern, tz, every, data = '{}' } = fields
   const everyMs = Math.round(Number(every))

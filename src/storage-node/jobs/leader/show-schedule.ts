@@ -1,3 +1,4 @@
+import { unwrap } from 'dmq-wire/base/result'
 import { bytesOf } from 'dmq-wire/rest/record-line'
 import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
@@ -10,44 +11,44 @@ import { MARKS } from '../rules/table/turn.ts'
 import { listStatuses } from '../store/reads/phases.ts'
 import { LISTED_BYTES } from '../store/reads/views.ts'
 import type { JobLeader } from './job-leader.ts'
-import type { LedSchedule } from './led-schedule.ts'
+import type { LedQueueLog } from './led-queue-log.ts'
 import { summaryOf } from './summary.ts'
 
 export async function show(
-  led: LedSchedule,
+  led: LedQueueLog,
   { id, limit, onlyRecords }: RequestIn<typeof messages.showSchedule>,
   isFull: boolean,
 ): Promise<ShownSchedule | null> {
-  const { schedule } = led
-  schedule.followStart()
+  const { queueLog } = led
+  queueLog.followStart()
   const tracked = led.queue && (await unlessNotReady(summaryOf(led.queue), null))
   // The lookup of one job is not to pay for them.
   const counting = id === null ? led.queue?.jobSchedulers.summary() : undefined
   const ofBullmq = counting && (await unlessNotReady(counting, undefined))
   const lateMs = Math.max(
     led.lateMs,
-    Math.floor(schedule.now - (tracked?.nextDueAt ?? Number.POSITIVE_INFINITY)),
+    Math.floor(queueLog.now - (tracked?.nextDueAt ?? Number.POSITIVE_INFINITY)),
   )
   const error = led.error
   const { refused } = led.rounds
-  const { size: count, firstDue } = schedule.jobs
-  const nextRunAt = Math.min(schedule.repeats.firstDue, ofBullmq?.nextRunAt ?? Number.POSITIVE_INFINITY)
+  const { size: count, firstDue } = queueLog.jobs
+  const nextRunAt = Math.min(queueLog.repeats.firstDue, ofBullmq?.nextRunAt ?? Number.POSITIVE_INFINITY)
   const wanted =
-    id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
-  if (wanted.some(({ offset }) => offset >= schedule.held.highWatermark) && !(await schedule.committed()))
+    id === null ? [...queueLog.jobs.inOrder().take(limit)] : [queueLog.jobs.get(idHash(id)) ?? []].flat()
+  if (wanted.some(({ offset }) => offset >= queueLog.hosted.highWatermark) && !(await queueLog.committed()))
     return null
 
   const jobs: ShownSchedule['jobs'][number][] = []
   let listedBytes = 0
   for (const { offset } of wanted) {
-    const record = await schedule.recordAt(offset)
+    const record = await queueLog.recordAt(offset)
     if (record === null) return null
     if (record === 'gone') continue
     const own = detached(record)
     const { key, value, headers = [] } = deliveredForm(own)
     jobs.push({
       id: own.key!,
-      dueAt: dueOf(record, record.timestamp) as number,
+      dueAt: unwrap(dueOf(record, record.timestamp)),
       scheduledAt: record.timestamp,
       key,
       value,
@@ -59,24 +60,24 @@ export async function show(
   const delayed =
     tracked === null || onlyRecords ? [] : await unlessNotReady(trackedJobs(led.queue!, id, limit), null)
   if (delayed === null) return null
-  const [scheduled] = schedule.statuses.table.following('scheduled', null, 1, false)
+  const [scheduled] = queueLog.statuses.table.following('scheduled', null, 1, false)
   const nextDueAt = Math.ceil(Math.min(firstDue, scheduled?.sortKey ?? firstDue))
   return {
-    count: count + schedule.statuses.table.count('scheduled'),
+    count: count + queueLog.statuses.table.count('scheduled'),
     nextDueAt: Number.isFinite(nextDueAt) ? nextDueAt : -1,
     lateMs,
     fault: error,
     refused,
     jobs: [...jobs, ...delayed].sort((a, b) => a.dueAt - b.dueAt).slice(0, id === null ? limit : undefined),
-    repeating: schedule.repeats.size + (ofBullmq?.count ?? 0),
+    repeating: queueLog.repeats.size + (ofBullmq?.count ?? 0),
     nextRunAt: Number.isFinite(nextRunAt) ? nextRunAt : -1,
     paused:
       id === null
-        ? schedule.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
+        ? queueLog.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
         : 0,
     skipping: led.repeating.skipping,
     stopped: ofBullmq?.stopped ?? [],
-    takenIds: schedule.statuses.table.countMarked('notes', MARKS.reservesId),
+    takenIds: queueLog.statuses.table.countMarked('notes', MARKS.reservesId),
     isFull,
     delayedRecords: count,
     tracked: JSON.stringify(tracked),

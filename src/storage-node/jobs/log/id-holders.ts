@@ -4,9 +4,9 @@ import type { DueJob } from '../rules/due-table.ts'
 import type { Row, StatusTable } from '../rules/table/status-table.ts'
 import { idHash } from './id-hash.ts'
 import { hashOf } from './job-keys.ts'
-import type { ScheduleLeader } from './schedule-leader.ts'
+import type { QueueLogLeader } from './queue-log-leader.ts'
 
-export function delayedRecordOf({ jobs }: ScheduleLeader, id: string): DueJob | undefined {
+export function delayedRecordOf({ jobs }: QueueLogLeader, id: string): DueJob | undefined {
   return jobs.size === 0 ? undefined : jobs.get(idHash(Buffer.from(id)))
 }
 
@@ -29,9 +29,9 @@ export function reservedUntil(table: StatusTable, id: string): number {
 }
 
 /** Returns the time at which an id is free for a unique job again. 0: that depends on a job. -1: it is free. */
-export function takenUntilOf(schedule: ScheduleLeader, id: string): number {
-  const { table } = schedule.statuses
+export function takenUntilOf(queueLog: QueueLogLeader, id: string): number {
+  const { table } = queueLog.statuses
   const until = reservedUntil(table, id)
-  if (until > schedule.now) return Number.isFinite(until) ? Math.ceil(until) : 0
-  return (unfinishedRowOf(table, id) ?? delayedRecordOf(schedule, id)) === undefined ? -1 : 0
+  if (until > queueLog.now) return Number.isFinite(until) ? Math.ceil(until) : 0
+  return (unfinishedRowOf(table, id) ?? delayedRecordOf(queueLog, id)) === undefined ? -1 : 0
 }

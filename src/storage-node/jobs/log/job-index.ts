@@ -10,7 +10,7 @@ const PART_BYTES = 512 * 1024
 export type Snapshot = { readonly from: number; readonly parts: readonly number[]; readonly width?: number }
 
 /**
- * The table of a schedule's jobs, which follows its log. A job writes several records, and its data lies between them. So
+ * The table of a queue log's jobs, which follows its log. A job writes several records, and its data lies between them. So
  * a new leader does not read those, but a snapshot of the table, and what was written since.
  */
 export class JobIndex {

@@ -1,4 +1,4 @@
-// The records of jobs in a schedule. Each key is a prefix, a letter for its kind, and a name.
+// The records of jobs in a queue log. Each key is a prefix, a letter for its kind, and a name.
 
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { RecentMap } from '../../../shared/base/recent-map.ts'
@@ -88,7 +88,7 @@ export function rowNameOf(kind: Kind, name: string | number): RowName {
   return `${KINDS[kind]}${name}`
 }
 
-export function rowNameIn(key: Buffer): RowName {
+export function parseRowName(key: Buffer): RowName {
   return key.toString('utf8', PREFIX.length) as RowName
 }
 
@@ -110,7 +110,7 @@ export function hasKind({ key }: KeyAndValue, kind: Kind): boolean {
   return key !== null && isJobKey(key) && isOfKind(key, kind)
 }
 
-/** With these the leader of a schedule acts on other queues and topics, and asks for no permission. */
+/** With these the leader of a queue log acts on other queues and topics, and asks for no permission. */
 const REACHING_OUT = (['link', 'report', 'order', 'part', 'outboxEvent', 'outboxBatches'] as const).map(
   kind => keyOf(kind),
 )

@@ -1,4 +1,4 @@
-// The records that only the leader of a schedule writes. Each has the header `dmq-schedule-state`, and one of these as its JSON.
+// The records that only the leader of a queue log writes. Each has the header `dmq-schedule-state`, and one of these as its JSON.
 // Compaction keeps only the last record of an id, so each has all that is known of it.
 
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
@@ -6,7 +6,7 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { dueOf, headerIn, REPEAT_PREFIX } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Timing } from '../repeating/times/run-times.ts'
 
-/** Where a job lies in the target of its schedule. */
+/** Where a job lies in the target of its queue log. */
 export type Delivered = { readonly partition: number; readonly offset: number }
 
 /** `queue`: in older releases, a further queue on the topic. It takes such records over when it is migrated. */
@@ -72,7 +72,7 @@ const VERSION = 1
 /** No record is larger than the job that it is made of by more than this. */
 export const STATE_BYTES_MAX = 2_048
 
-/** The table of `ScheduleLeader` that has an id. */
+/** The table of `QueueLogLeader` that has an id. */
 export type TableName = 'jobs' | 'markers' | 'repeats'
 
 /** Null: it has none. Before level 18 a client could write anything under that name. */
@@ -132,7 +132,7 @@ export function withState({ key, value, headers = [] }: KeyAndValue, state: OwnS
 /** Of a marker. A null would be a tombstone. */
 export const NO_VALUE = Buffer.alloc(0)
 
-/** Says which table has a stored record, and when it is due. Null: none, as for a tombstone or a record from before its topic was a schedule. */
+/** Says which table has a stored record, and when it is due. Null: none, as for a tombstone or a record from before its topic was a queue log. */
 export function meaningOf(
   record: KeyAndValue,
   appendedAt: number,
@@ -146,7 +146,7 @@ export function meaningOf(
       due: state.isPaused && !state.extra?.isPending ? Number.POSITIVE_INFINITY : state.nextAt,
     }
   const due = dueOf(record, appendedAt)
-  return typeof due === 'number' ? { table: 'jobs', due } : null
+  return due.ok ? { table: 'jobs', due: due.value } : null
 }
 
 export function repeatKeyOf(name: string): Buffer {
@@ -162,7 +162,7 @@ export function isRepeatKey(key: Buffer): boolean {
   return key[0] === 0 && key.subarray(0, REPEAT_PREFIX.length).equals(REPEAT_PREFIX)
 }
 
-export function repeatNameIn(key: Buffer): Buffer {
+export function parseRepeatName(key: Buffer): Buffer {
   const end = key.lastIndexOf(QUEUE_FOLLOWS)
   return key.subarray(REPEAT_PREFIX.length, end < 0 ? undefined : end)
 }

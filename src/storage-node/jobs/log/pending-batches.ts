@@ -6,7 +6,7 @@ import { type BatchState, stateOfKind, withState } from './own-records.ts'
 /** A batch that may be in a partition of the target, or not. */
 export type PendingBatch = {
   readonly partition: number
-  /** Where its jobs lie in the schedule, in the order that they have in the batch. */
+  /** Where its jobs lie in the queue log, in the order that they have in the batch. */
   readonly jobOffsets: readonly number[]
   /** Null: the level in force lets no batch be stored, and it is only in memory. */
   readonly state: BatchState | null

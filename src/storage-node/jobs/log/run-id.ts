@@ -30,6 +30,6 @@ export function runIdOfRun(name: Buffer | string, dueAt: number): string {
 }
 
 /** Returns the generation in the run id of an event's job; 0: it has none. */
-export function generationIn(runId: string): number {
+export function parseGeneration(runId: string): number {
   return Number.parseInt(/^\d+-\d+@([0-9a-z]+)$/.exec(runId)?.[1] ?? '0', 36)
 }

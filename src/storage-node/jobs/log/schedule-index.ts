@@ -1,4 +1,4 @@
-// The log of a schedule has a day's tombstones, and a new leader that read them all would take no job for seconds. So now and then the
+// The log of a queue log has a day's tombstones, and a new leader that read them all would take no job for seconds. So now and then the
 // leader appends an index: the offsets of the jobs that wait. Its successor reads only those records, and all that follows the index.
 
 import {
@@ -40,7 +40,7 @@ export function* offsetsIn(value: Buffer): Generator<number> {
   }
 }
 
-/** Returns the value, if the batch is an index. A client's record in a schedule always has a header with its time. */
+/** Returns the value, if the batch is an index. A client's record in a queue log always has a header with its time. */
 export function indexIn(batch: Buffer): Buffer | null {
   if (recordCountOf(batch) !== 1 || !batch.subarray(BATCH_HEADER_BYTES, KEY_END).includes(INDEX_ID))
     return null

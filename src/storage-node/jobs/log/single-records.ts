@@ -14,7 +14,7 @@ const PREFETCH_BYTES = 1024 * 1024
 /** The memory of an entry beside its bytes, and of its place for each slice. */
 const OVERHEAD = { entry: 600, slice: 8 }
 
-/** Both are shared by the schedules of a node. */
+/** Both are shared by the queue logs of a node. */
 export type ReadCaches = { readonly bytes: BatchCache; readonly slices: BatchCache }
 
 /** Checked bytes of a stretch, from this position on. */
@@ -25,11 +25,11 @@ type Stretch = Cached &
   Pick<PlacedBatches, 'readAgain'> & { readonly slices: Slices; readonly windows: (Window | undefined)[] }
 
 /**
- * Reads single records of a schedule, in any order, each for about its own size. The first read of a batch takes all of it, and notes its
+ * Reads single records of a queue log, in any order, each for about its own size. The first read of a batch takes all of it, and notes its
  * slices. Where a method gives null, the record is deleted, damaged or compressed, and a `RecordReader` knows which.
  */
 export class SingleRecords {
-  readonly #held: LocalPartition
+  readonly #hosted: LocalPartition
   readonly #caches: ReadCaches
   /** In the order of their offsets. None overlaps another. */
   readonly #stretches: Stretch[] = []
@@ -38,14 +38,14 @@ export class SingleRecords {
   readonly #firstReads = new Semaphore(1)
   #isClosed = false
 
-  constructor(held: LocalPartition, caches: ReadCaches) {
-    this.#held = held
+  constructor(hosted: LocalPartition, caches: ReadCaches) {
+    this.#hosted = hosted
     this.#caches = caches
   }
 
   /** Null too if that needs a read. */
   atOnce(offset: number): ReadRecord | null {
-    if (offset < this.#held.start) return null
+    if (offset < this.#hosted.start) return null
     const stretch = this.#stretchWith(offset)
     if (stretch === undefined) return this.#fromMemory(offset)
     const { slices, windows } = stretch
@@ -57,7 +57,7 @@ export class SingleRecords {
   }
 
   #fromMemory(offset: number): ReadRecord | null {
-    const batch = this.#held.batchInMemory(offset)
+    const batch = this.#hosted.batchInMemory(offset)
     if (batch === undefined || !isSliceable(batch)) return null
     const base = baseOffsetOf(batch)
     if (this.#opened.get(batch)?.base !== base)
@@ -115,7 +115,7 @@ export class SingleRecords {
   async #readFirst(offset: number): Promise<ReadRecord | null> {
     const known = this.#stretchWith(offset)
     if (known !== undefined) return this.atOnce(offset) ?? this.#readSlice(known, offset)
-    const placed = this.#isClosed ? null : await this.#held.readPlaced(offset, STRETCH_BYTES)
+    const placed = this.#isClosed ? null : await this.#hosted.readPlaced(offset, STRETCH_BYTES)
     if (placed === null || this.#isClosed) return null
 
     const { batches } = placed
@@ -152,7 +152,7 @@ export class SingleRecords {
     }
     this.#stretches.splice(at, 0, stretch)
     this.#caches.slices.count(stretch, OVERHEAD.entry + slices.bytes + OVERHEAD.slice * slices.count)
-    this.#caches.slices.makeRoom(stretch)
+    this.#caches.slices.makeSpace(stretch)
     return stretch
   }
 
@@ -165,7 +165,7 @@ export class SingleRecords {
     const window: Window = { position, content, bytes: 0, evict }
     windows.fill(window, first, end)
     cache.count(window, OVERHEAD.entry + content.buffer.byteLength)
-    cache.makeRoom(window)
+    cache.makeSpace(window)
   }
 
   #drop(stretch: Stretch): void {

@@ -26,10 +26,10 @@ export async function migrateLog(
   store: Store,
   { topics, writer, settleAll }: LogMigrationParts,
 ): Promise<void> {
-  const { schedule, rules, source, broker } = store
+  const { queueLog, rules, source, broker } = store
   const { from } = rules.subscription!
   const isOld = startIn(from) === 'shareGroup'
-  if (hasReached(store, 'rows') || (!isOld && schedule.size === 0)) return
+  if (hasReached(store, 'rows') || (!isOld && queueLog.size === 0)) return
   if (isOld && source?.config[COPY_OF])
     throw new DmqError(
       'INVALID_TOPIC',

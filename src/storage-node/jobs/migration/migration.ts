@@ -3,8 +3,8 @@ import { within } from '../../../shared/io/clock.ts'
 import { startIn } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import type { Routine } from '../log/routine.ts'
 import type { Store } from '../store/store.ts'
 import type { Version } from '../store/version.ts'
 import { hasReached, putVersion, SETTLED, type Step } from '../store/version.ts'
@@ -31,7 +31,7 @@ export class Migration {
   deadMs = 0
   readonly #store: Store
   readonly #parts: MigrationParts
-  readonly #routine: Routine
+  readonly #task: BackgroundTask
   /** The `from` of the queue for which all dead letters that it has had so far are jobs. */
   #caughtUpWith: string | undefined
   /** Why the last run has not caught up. */
@@ -40,12 +40,12 @@ export class Migration {
   constructor(store: Store, parts: MigrationParts) {
     this.#store = store
     this.#parts = parts
-    this.#routine = store.routine(store.broker.clock, () => this.#migrate())
-    void this.#routine.run()
+    this.#task = store.task(store.broker.clock, () => this.#migrate())
+    void this.#task.run()
   }
 
   metadataChanged(): void {
-    if (!hasReached(this.#store, 'letters')) void this.#routine.run()
+    if (!hasReached(this.#store, 'letters')) void this.#task.run()
   }
 
   /** True if the queue has had dead letters that stood for their jobs. */
@@ -64,11 +64,11 @@ export class Migration {
   /** Waits a moment if that may help. Resolves with whether the queue has all its dead jobs. */
   async isWhole(): Promise<boolean> {
     if (this.lack !== null && this.#fault === null)
-      await within(this.#routine.run(), WAIT_MS, this.#store.broker.timeouts, undefined)
+      await within(this.#task.run(), WAIT_MS, this.#store.broker.timeouts, undefined)
     return this.lack === null
   }
 
-  /** For a change of all dead jobs. On a full node it must go on without the others, or nothing could make room for those. */
+  /** For a change of all dead jobs. On a full node it must go on without the others, or nothing could make space for those. */
   async requireDeadJobs(): Promise<void> {
     if (!(await this.isWhole()) && this.#fault !== FULL) throw new NotLeaderOrNotReady()
   }

@@ -1,7 +1,7 @@
 // Older releases have stored the delayed jobs of every queue on a topic as delayed records of that topic.
 
 import { commandLine } from 'dmq-wire/base/command-line'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
@@ -20,7 +20,7 @@ export async function delayedRecordError(
   id: string,
 ): Promise<ChangeResult | null> {
   if (source === undefined || source.name === queue || !isSwitched(rules.subscription!.from)) return null
-  const shared = broker.clusterView.image.topic(scheduleNameOf(source.name))
+  const shared = broker.clusterView.image.topic(queueLogNameOf(source.name))
   if (shared === undefined || scheduleTargetOf(shared) !== source.name) return null
   const request = { topicId: shared.id, id: Buffer.from(id), limit: 1, onlyRecords: true }
   const shown = await broker.peerClient.askSchedule(

@@ -9,7 +9,7 @@ import { factsOfRecord, mayBeId } from '../store/changes/record-jobs.ts'
 import { asAside, idAside } from '../store/changes/set-aside.ts'
 import { jobOfRun } from '../store/find-job.ts'
 import { type Headers, headerText, jobIdOf, runIdIn } from '../store/job-id.ts'
-import { runAt, runHeaderIn, settingsIn } from '../store/job-record.ts'
+import { parseRunHeader, runAt, settingsIn } from '../store/job-record.ts'
 import type { Transaction } from '../store/transaction.ts'
 import { isSettled } from '../store/version.ts'
 // In older releases a dead letter that was neither redriven nor dropped has stood for its job, whose status may be gone.
@@ -43,7 +43,7 @@ export function addDeadJob(transaction: Transaction, letter: OldLetter): void {
 
   const runText = headerText(headers, RUN_HEADER)
   const own = settingsIn(runText ?? '', transaction.store)
-  const addedAt = runText === undefined ? diedAt : runHeaderIn(runText).addedAt
+  const addedAt = runText === undefined ? diedAt : parseRunHeader(runText).addedAt
   const id = jobIdOf(headers, position)
   const record = letter.record ?? { key: null, value: null }
   const lack = lackOf(letter)

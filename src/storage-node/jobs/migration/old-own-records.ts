@@ -1,8 +1,8 @@
-// Older releases have stored the ids of unique jobs as *markers*, and the repeating jobs of all queues on a topic in the schedule of that topic.
+// Older releases have stored the ids of unique jobs as *markers*, and the repeating jobs of all queues on a topic in the queue log of that topic.
 // Markers become reserved ids, and each further queue fetches its records into its own log.
 
 import { DmqError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import type { Image } from '../../../shared/metadata/image.ts'
@@ -27,13 +27,13 @@ import {
   isRepeatKey,
   isSharedRepeatKey,
   NO_VALUE,
+  parseRepeatName,
   repeatKeyOf,
-  repeatNameIn,
   stateIn,
   stateOfKind,
   withState,
 } from '../log/own-records.ts'
-import type { ScheduleLeader, TableEntry } from '../log/schedule-leader.ts'
+import type { QueueLogLeader, TableEntry } from '../log/queue-log-leader.ts'
 import type { Store } from '../store/store.ts'
 import type { Cursor } from '../subscription/cursor.ts'
 import { fatesOf } from './record-fates.ts'
@@ -61,12 +61,12 @@ const PAGE_BYTES = 4 * 1024 * 1024
 
 /** Yields the repeating jobs, markers and unique records behind an offset, in the order of the log. `end`: the last offset that was looked at. */
 async function* ownRecordsIn(
-  schedule: ScheduleLeader,
+  queueLog: QueueLogLeader,
   after: number,
 ): AsyncGenerator<{ readonly records: OwnRecord[]; readonly end: number }> {
   const entries = (['repeats', 'markers', 'jobs'] as const)
     .flatMap(table => [
-      ...schedule[table]
+      ...queueLog[table]
         .all()
         .filter(({ offset }) => offset > after)
         .map(entry => ({ ...entry, table })),
@@ -75,7 +75,7 @@ async function* ownRecordsIn(
   let records: OwnRecord[] = []
   let bytes = 0
   for (const [i, entry] of entries.entries()) {
-    const record = await schedule.recordAt(entry.offset)
+    const record = await queueLog.recordAt(entry.offset)
     if (record === null) throw new NotLeaderOrNotReady()
     const state = record === 'gone' ? null : stateIn(record)
     if (record !== 'gone' && state !== null && state.kind !== 'batch') {
@@ -114,30 +114,30 @@ function remnantOf({ entry, record, state }: OwnRecord): KeyAndValue {
 /** Returns a record as a queue has it in its own log. */
 function asOwn(
   own: OwnRecord,
-  key = isRepeatKey(own.record.key!) ? repeatKeyOf(`${repeatNameIn(own.record.key!)}`) : own.record.key,
+  key = isRepeatKey(own.record.key!) ? repeatKeyOf(`${parseRepeatName(own.record.key!)}`) : own.record.key,
 ): KeyAndValue {
   const record = markerOf(own)
   return withState({ ...record, key }, { ...stateIn(record)!, queue: undefined } as OwnState)
 }
 
-/** At the leader of the topic's schedule. It first deletes the page that the queue has stored. Null: it cannot do that now. */
+/** At the leader of the topic's queue log. It first deletes the page that the queue has stored. Null: it cannot do that now. */
 export function handOverRecords(
-  schedule: ScheduleLeader,
+  queueLog: QueueLogLeader,
   { queue, after, storedUpTo }: Request,
 ): Promise<Page | null> {
   const isMeant = ({ entry, state }: OwnRecord): boolean =>
-    (state.queue ?? schedule.targetName) === queue &&
-    (state.kind !== 'marker' || state.forMs === null || entry.due > schedule.now)
-  const hasStatuses = UNFINISHED_LISTS.some(list => schedule.statuses.table.count(list) > 0)
+    (state.queue ?? queueLog.targetName) === queue &&
+    (state.kind !== 'marker' || state.forMs === null || entry.due > queueLog.now)
+  const hasStatuses = UNFINISHED_LISTS.some(list => queueLog.statuses.table.count(list) > 0)
   const work = async (): Promise<Page | null> => {
     // A record whose batch is in doubt may have been delivered.
-    if (!(await schedule.committed()) || (queue !== schedule.targetName && schedule.pending.jobCount > 0))
+    if (!(await queueLog.committed()) || (queue !== queueLog.targetName && queueLog.pending.jobCount > 0))
       return null
-    for await (const { records, end } of ownRecordsIn(schedule, after)) {
+    for await (const { records, end } of ownRecordsIn(queueLog, after)) {
       const stored = records.filter(
-        one => one.state.queue === queue && one.entry.offset <= storedUpTo && schedule.isCurrent(one.entry),
+        one => one.state.queue === queue && one.entry.offset <= storedUpTo && queueLog.isCurrent(one.entry),
       )
-      if (!schedule.appendAll(stored.map(remnantOf)) || !(await schedule.committed())) return null
+      if (!queueLog.appendAll(stored.map(remnantOf)) || !(await queueLog.committed())) return null
       if (end <= storedUpTo) continue
       const wanted = records
         .filter(one => one.entry.offset > storedUpTo && isMeant(one))
@@ -157,20 +157,20 @@ export function handOverRecords(
   return unlessNotReady(work(), null)
 }
 
-/** Yields the pages that the schedule of a topic has for a queue. With `takes`, each is deleted there when the next is asked for. */
+/** Yields the pages that the queue log of a topic has for a queue. With `takes`, each is deleted there when the next is asked for. */
 async function* recordsFor(
   { peerClient }: Broker,
-  schedule: Topic,
+  queueLog: Topic,
   queue: string,
   takes: boolean,
 ): AsyncGenerator<{ readonly records: KeyAndValue[]; readonly hasStatuses: boolean }> {
   for (let after = -1, end = -1; ;) {
-    const request = { topicId: schedule.id, queue, after: takes ? after : end, storedUpTo: takes ? end : -1 }
+    const request = { topicId: queueLog.id, queue, after: takes ? after : end, storedUpTo: takes ? end : -1 }
     const page = await peerClient.askSchedule(messages.handOverRecords, request, response => response.page)
     if (page === UNKNOWN)
       throw new DmqError(
         'LEADER_NOT_AVAILABLE',
-        `${schedule.name}, which may have repeating jobs of ${queue}, has no leader that is ready`,
+        `${queueLog.name}, which may have repeating jobs of ${queue}, has no leader that is ready`,
       )
     const records = page.records.map(one => ({
       ...one,
@@ -184,20 +184,20 @@ async function* recordsFor(
 }
 
 /** For a further queue on a topic. */
-export async function fetchOwnRecords({ schedule, broker, queue }: Store, source: Topic): Promise<void> {
-  const shared = broker.clusterView.image.topic(scheduleNameOf(source.name))
+export async function fetchOwnRecords({ queueLog, broker, queue }: Store, source: Topic): Promise<void> {
+  const shared = broker.clusterView.image.topic(queueLogNameOf(source.name))
   if (shared === undefined || scheduleTargetOf(shared) !== source.name) return
   for await (const { records } of recordsFor(broker, shared, queue, true))
-    if (!schedule.appendAll(records) || !(await schedule.committed())) throw new NotLeaderOrNotReady()
+    if (!queueLog.appendAll(records) || !(await queueLog.committed())) throw new NotLeaderOrNotReady()
 }
 
 /** `cursor` null: the queue takes over from no share group. */
 export async function migrateOwnRecords(store: Store, cursor: Cursor | null): Promise<void> {
-  const { schedule, broker } = store
+  const { queueLog, broker } = store
   await store.caughtUp()
   const { image } = broker.clusterView
   const repeats: OwnRecord[] = []
-  for await (const { records } of ownRecordsIn(schedule, -1)) {
+  for await (const { records } of ownRecordsIn(queueLog, -1)) {
     // What a queue has left that is gone, or has stayed a share group, passes to this one.
     const other = records
       .map(({ state }) => state.queue ?? store.queue)
@@ -205,7 +205,7 @@ export async function migrateOwnRecords(store: Store, cursor: Cursor | null): Pr
     if (other !== undefined)
       throw new DmqError(
         'LEADER_NOT_AVAILABLE',
-        `the queue ${other} has yet to take its repeating and unique jobs out of ${scheduleNameOf(store.queue)}`,
+        `the queue ${other} has yet to take its repeating and unique jobs out of ${queueLogNameOf(store.queue)}`,
       )
     const { ofRepeats = [], ofIds = [] } = Object.groupBy(records, ({ record }) =>
       isRepeatKey(record.key!) ? 'ofRepeats' : 'ofIds',
@@ -216,12 +216,12 @@ export async function migrateOwnRecords(store: Store, cursor: Cursor | null): Pr
     await reserveIds(store, cursor, ofIds)
   }
   for (const own of repeats) {
-    const name = `${repeatNameIn(own.record.key!)}`
+    const name = `${parseRepeatName(own.record.key!)}`
     const isTaken =
-      isSharedRepeatKey(own.record.key!) && schedule.find(idHash(repeatKeyOf(name))) !== undefined
+      isSharedRepeatKey(own.record.key!) && queueLog.find(idHash(repeatKeyOf(name))) !== undefined
     const record = asOwn(own, repeatKeyOf(isTaken ? `${name}@${own.state.queue ?? store.queue}` : name))
     // In one batch, or a new leader could find it under both keys.
-    if (!schedule.append([tombstone(own.record.key!), record])) throw new NotLeaderOrNotReady()
+    if (!queueLog.append([tombstone(own.record.key!), record])) throw new NotLeaderOrNotReady()
   }
 }
 
@@ -261,16 +261,16 @@ async function reserveIds(store: Store, cursor: Cursor | null, all: readonly Own
     }
   })
   // A sender may have replaced or cancelled one meanwhile.
-  const current = all.filter(({ entry }) => store.schedule.isCurrent(entry))
-  if (!store.schedule.appendAll(current.map(remnantOf))) throw new NotLeaderOrNotReady()
+  const current = all.filter(({ entry }) => store.queueLog.isCurrent(entry))
+  if (!store.queueLog.appendAll(current.map(remnantOf))) throw new NotLeaderOrNotReady()
   await store.caughtUp()
 }
 
-/** True if the schedule of a topic has what only a queue can have, for the group with this name. Throws a `DmqError` if its leader does not say. */
+/** True if the queue log of a topic has what only a queue can have, for the group with this name. Throws a `DmqError` if its leader does not say. */
 export async function hasOwnJobsIn(broker: Broker, topic: string, group: string): Promise<boolean> {
-  const schedule = broker.clusterView.image.topic(scheduleNameOf(topic))
-  if (schedule === undefined || scheduleTargetOf(schedule) !== topic) return false
-  for await (const { records, hasStatuses } of recordsFor(broker, schedule, group, false))
+  const queueLog = broker.clusterView.image.topic(queueLogNameOf(topic))
+  if (queueLog === undefined || scheduleTargetOf(queueLog) !== topic) return false
+  for await (const { records, hasStatuses } of recordsFor(broker, queueLog, group, false))
     if (records.length > 0 || (hasStatuses && group === topic)) return true
   return false
 }

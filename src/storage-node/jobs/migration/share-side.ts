@@ -15,7 +15,7 @@ type Asked = Request['partitions'][number]
 
 /** The name under which releases 0.7 and 0.8 have locked records for a direct queue. */
 const INTAKE_WORKER = '(the intake of the direct queue)'
-/** A schedule that has lost everything gets only so many records of a partition again. Those before have begun, and may be the work of weeks. */
+/** A queue log that has lost everything gets only so many records of a partition again. Those before have begun, and may be the work of weeks. */
 const RECENT_MAX = 1_000
 const NOT_BEGUN: OldPartition = {
   next: 0,
@@ -71,11 +71,15 @@ function isOpen({ state, cause }: Job): boolean {
 }
 
 /**
- * Yields the records whose jobs the schedule has lost by a restore. The intake has stored each round before it told the group, so in a
+ * Yields the records whose jobs the queue log has lost by a restore. The intake has stored each round before it told the group, so in a
  * healthy cluster the group is never ahead.
  */
-function* lostIn({ ends }: ShareState, { schedule, round }: Request, asked: Asked): Generator<number> {
-  const ofGroup = ends.takenInBy(schedule)
+function* lostIn(
+  { ends }: ShareState,
+  { schedule: queueLog, round }: Request,
+  asked: Asked,
+): Generator<number> {
+  const ofGroup = ends.takenInBy(queueLog)
   if (ofGroup.round <= Math.max(0, round)) return
   const known = round < 0 ? (ofGroup.ranges.at(-1)?.end ?? 0) - RECENT_MAX : asked.takenInEnd
   for (const { first, end } of ofGroup.ranges)

@@ -1,7 +1,12 @@
 import { REASON_LENGTH_MAX } from 'dmq-wire/base/failure-limits'
 import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
-import { type Death, LETTERS_AT_ONCE, LetterBatch, type LetterWriter } from '../../delivery/letter-writer.ts'
-import type { Routine } from '../log/routine.ts'
+import {
+  DeadLetterBatch,
+  type DeadLetterWriter,
+  type Death,
+  LETTERS_AT_ONCE,
+} from '../../delivery/letter-writer.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { runIdOfJob } from '../rules/names.ts'
 import type { Finished, Status } from '../rules/status.ts'
 import type { Row } from '../rules/table/status-table.ts'
@@ -19,16 +24,16 @@ const ROWS_AT_ONCE = 1_000
  * crash gives two letters, and never none.
  */
 export class DeadLetterOutbox {
-  readonly routine: Routine
+  readonly task: BackgroundTask
   /** Why the last letters were not written; null: they were. */
   error: string | null = null
   readonly #store: Store
-  readonly #letters: LetterWriter
+  readonly #letters: DeadLetterWriter
 
-  constructor(store: Store, letters: LetterWriter) {
+  constructor(store: Store, letters: DeadLetterWriter) {
     this.#store = store
     this.#letters = letters
-    this.routine = store.routine(store.broker.clock, () => this.#writeSome())
+    this.task = store.task(store.broker.clock, () => this.#writeSome())
     this.written()
   }
 
@@ -38,7 +43,7 @@ export class DeadLetterOutbox {
 
   /** Called after each transaction. */
   written(): void {
-    if (this.count > 0 && this.error === null) this.routine.runWithin(0)
+    if (this.count > 0 && this.error === null) this.task.runWithin(0)
   }
 
   /** Returns the rows whose letters are due, the oldest first. They are among the newest failed jobs. */
@@ -75,7 +80,7 @@ export class DeadLetterOutbox {
     const { letterTopic, copiesRecords } = store.rules
     if (letterTopic !== null && dead.length > 0)
       this.error = await this.#letters.send(letterTopic, async bytesMax => {
-        const batch = new LetterBatch<Status>(bytesMax)
+        const batch = new DeadLetterBatch<Status>(bytesMax)
         for (const status of dead) {
           const data = copiesRecords ? await store.dataAt(status.dataAt) : undefined
           const record =

@@ -5,9 +5,9 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { type TargetParts, TargetWriter } from '../../delayed-records/target-writer.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import { batchesOf, type Outcome } from '../log/batch-rules.ts'
 import type { BatchState } from '../log/own-records.ts'
-import type { Routine } from '../log/routine.ts'
 import { sequenceOf } from '../rules/table/turn.ts'
 import { countEventsFor, eventRowsFor, recordOfEvent, topicHashesIn } from '../store/durable/event-rows.ts'
 import type { Store } from '../store/store.ts'
@@ -69,7 +69,7 @@ class TopicOutbox {
   readonly #store: Store
   readonly #writer: TargetWriter
   readonly #topicHash: number
-  readonly #routine: Routine
+  readonly #task: BackgroundTask
   #topic: string | undefined
   #failure: { readonly reason: string; readonly since: number; readonly count: number } | null = null
 
@@ -77,11 +77,11 @@ class TopicOutbox {
     this.#store = store
     this.#writer = writer
     this.#topicHash = topicHash
-    this.#routine = store.routine(store.broker.clock, () => this.#run())
+    this.#task = store.task(store.broker.clock, () => this.#run())
   }
 
   wake(): void {
-    if (this.#failure === null) this.#routine.runWithin(ROUND_MS)
+    if (this.#failure === null) this.#task.runWithin(ROUND_MS)
   }
 
   get #count(): number {

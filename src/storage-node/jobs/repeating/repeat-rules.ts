@@ -129,6 +129,6 @@ export type DueRun = {
   readonly record: KeyAndValue
   readonly isRepeating: boolean
   readonly isCurrent: () => boolean
-  /** Returns the record that takes its place in the schedule. */
+  /** Returns the record that takes its place in the queue log. */
   readonly successorAt: (position: Delivered) => KeyAndValue
 }

@@ -9,14 +9,14 @@ import {
   type Delivered,
   type MarkerState,
   NO_VALUE,
+  parseRepeatName,
   type RepeatState,
   repeatKeyOf,
-  repeatNameIn,
   stateIn,
   stateOfKind,
   withState,
 } from '../log/own-records.ts'
-import type { ScheduleLeader } from '../log/schedule-leader.ts'
+import type { QueueLogLeader } from '../log/queue-log-leader.ts'
 import {
   afterDefinition,
   afterDelivery,
@@ -52,24 +52,24 @@ type Decide = (slot: Slot) => Exclude<RepeatResult, 'changed'> | KeyAndValue
 export class RepeatingJobs {
   /** Runs that were left out here, since the one before was unfinished. */
   skipped = 0
-  readonly #schedule: ScheduleLeader
+  readonly #queueLog: QueueLogLeader
   /** By name: the offset of the last record that a client has asked for. Any other name has none after `#forgottenUpTo`. */
   readonly #changedAt = new Map<string, number>()
   #forgottenUpTo: number
   /** Keys, as text. */
   readonly #skipping = new Set<string>()
 
-  constructor(schedule: ScheduleLeader) {
-    this.#schedule = schedule
-    this.#forgottenUpTo = schedule.held.end - 1
+  constructor(queueLog: QueueLogLeader) {
+    this.#queueLog = queueLog
+    this.#forgottenUpTo = queueLog.hosted.end - 1
   }
 
   /** The names of some whose last run was skipped. */
   get skipping(): string[] {
     for (const key of this.#skipping)
-      if (!Number.isFinite(this.#schedule.repeats.get(idHash(Buffer.from(key)))?.due))
+      if (!Number.isFinite(this.#queueLog.repeats.get(idHash(Buffer.from(key)))?.due))
         this.#skipping.delete(key)
-    return Array.from(this.#skipping, key => repeatNameIn(Buffer.from(key)).toString())
+    return Array.from(this.#skipping, key => parseRepeatName(Buffer.from(key)).toString())
   }
 
   /** An unchanged definition writes nothing. */
@@ -77,13 +77,13 @@ export class RepeatingJobs {
     name: string,
     { record, ...settings }: Definition,
     version: number | undefined,
-    roomOf: () => number,
+    spaceOf: () => number,
   ): Promise<RepeatResult> {
-    const schedule = this.#schedule
+    const queueLog = this.#queueLog
     return this.#change({ name, version }, ({ key, known, stopped }) => {
-      if (known === null && ((stopped === null && roomOf() <= 0) || schedule.repeats.size >= REPEATS_MAX))
+      if (known === null && ((stopped === null && spaceOf() <= 0) || queueLog.repeats.size >= REPEATS_MAX))
         return 'noRoom'
-      const state = afterDefinition(known?.state ?? stopped, settings, schedule.now)
+      const state = afterDefinition(known?.state ?? stopped, settings, queueLog.now)
       if (typeof state === 'string') throw new DmqError('INVALID_REQUEST', state)
       const isUnchanged =
         known !== null &&
@@ -95,10 +95,10 @@ export class RepeatingJobs {
   }
 
   stop(named: Named): Promise<RepeatResult> {
-    const schedule = this.#schedule
+    const queueLog = this.#queueLog
     return this.#change(named, ({ key, known }) => {
       if (known === null) return 'missing'
-      const marker = afterStop(known.state, schedule.now)
+      const marker = afterStop(known.state, queueLog.now)
       return marker === null ? { key, value: null } : withState({ key, value: NO_VALUE }, marker)
     })
   }
@@ -107,7 +107,7 @@ export class RepeatingJobs {
     return this.#change(named, ({ known }) => {
       if (known === null) return 'missing'
       if (isPaused === (known.state.isPaused ?? false)) return 'unchanged'
-      return withState(known.record, afterPause(known.state, isPaused, this.#schedule.now))
+      return withState(known.record, afterPause(known.state, isPaused, this.#queueLog.now))
     })
   }
 
@@ -116,19 +116,19 @@ export class RepeatingJobs {
       if (known === null) return 'missing'
       const { record, state } = known
       if (hasHadRequest(state, requestId)) return 'unchanged'
-      return withState(record, withExtraRun(state, requestId, this.#schedule.now))
+      return withState(record, withExtraRun(state, requestId, this.#queueLog.now))
     })
   }
 
   async #change(named: Named, decide: Decide): Promise<RepeatResult> {
-    const schedule = this.#schedule
+    const queueLog = this.#queueLog
     const { name, version } = named
     const key = repeatKeyOf(name)
     const id = idHash(key)
-    const records = await schedule.recordsOf([schedule.find(id) ?? []].flat())
-    const entry = schedule.find(id)
+    const records = await queueLog.recordsOf([queueLog.find(id) ?? []].flat())
+    const entry = queueLog.find(id)
     const record = entry && records.get(entry.offset)
-    if ((entry !== undefined && record === undefined) || !schedule.isWritable) return UNKNOWN
+    if ((entry !== undefined && record === undefined) || !queueLog.isWritable) return UNKNOWN
 
     const state = record && stateIn(record)
     const slot = {
@@ -137,15 +137,15 @@ export class RepeatingJobs {
       stopped: state?.kind === 'marker' ? state : null,
     }
     const decision = decide(slot)
-    if (typeof decision === 'string') return (await schedule.confirm(false)) ? decision : UNKNOWN
+    if (typeof decision === 'string') return (await queueLog.confirm(false)) ? decision : UNKNOWN
     if (version !== undefined && (this.#changedAt.get(name) ?? this.#forgottenUpTo) >= version)
-      return (await schedule.committed()) ? 'stale' : UNKNOWN
+      return (await queueLog.committed()) ? 'stale' : UNKNOWN
     this.#noteChange(name)
-    return schedule.appendAll([decision]) && (await schedule.committed()) ? 'changed' : UNKNOWN
+    return queueLog.appendAll([decision]) && (await queueLog.committed()) ? 'changed' : UNKNOWN
   }
 
   #noteChange(name: string): void {
-    const { end } = this.#schedule.held
+    const { end } = this.#queueLog.hosted
     if (this.#changedAt.size === CHANGES_KEPT) {
       this.#changedAt.clear()
       this.#forgottenUpTo = end - 1
@@ -158,7 +158,7 @@ export class RepeatingJobs {
     name: string | undefined,
     after: number,
   ): AsyncGenerator<(Repeat & { readonly hash: number }) | null> {
-    const { repeats } = this.#schedule
+    const { repeats } = this.#queueLog
     const wanted =
       name === undefined
         ? [...repeats.all()].filter(({ id }) => id[0] > after)
@@ -167,7 +167,7 @@ export class RepeatingJobs {
     for (let i = 0; i < wanted.length; i += READ_AT_ONCE) {
       // Compaction may remove a record as soon as a run has written the next.
       const some = wanted.slice(i, i + READ_AT_ONCE).flatMap(({ id }) => repeats.get(id) ?? [])
-      const records = await this.#schedule.recordsOf(some)
+      const records = await this.#queueLog.recordsOf(some)
       for (const { id, offset } of some) {
         const record = records.get(offset)
         if (record === undefined) return yield null
@@ -178,7 +178,7 @@ export class RepeatingJobs {
 
   /** Returns the record that follows a run. `position` null: the run was skipped. */
   afterRun({ record, state }: Repeat, position: Delivered | null): KeyAndValue {
-    const { now } = this.#schedule
+    const { now } = this.#queueLog
     const key = record.key!.toString()
     if (position !== null) {
       this.#skipping.delete(key)

@@ -7,7 +7,7 @@ import type { EndedAttempt, Verdict } from './attempt.ts'
 import { isOfBullmq } from './family.ts'
 import { blocked, failureOf } from './parent-steps.ts'
 import { type Finished, isFinished, type Keep, type Status, type Wait } from './status.ts'
-import { finished, first, type Moment, runAnew, type Step, stepTo, withFailure } from './step.ts'
+import { finished, first, type Moment, requeue, type Step, stepTo, withFailure } from './step.ts'
 
 export type End = {
   readonly type: 'end'
@@ -89,7 +89,7 @@ export function endAttempt(before: Status, asked: End, moment: Moment): Step | R
     assert(before.children !== undefined, 'only a job with a family waits for it')
     const children = { ...before.children, waits: before.children.waits + 1 }
     const next = { ...withEnd(job, ACCEPT, now), children }
-    return children.open > 0 ? blocked(next, children, moment) : first(runAnew(next, undefined, moment))
+    return children.open > 0 ? blocked(next, children, moment) : first(requeue(next, undefined, moment))
   }
 
   const usualMs =
@@ -121,7 +121,7 @@ export function withEnd(
 
 /** The job waits behind all others, or jobs that poll would starve the rest. */
 export function goLast({ job, dueAt }: Retry, { lifo }: Pick<End, 'lifo'>, moment: Moment): Step {
-  const step = runAnew(withEnd(job, ACCEPT, moment.now), dueAt, moment)
+  const step = requeue(withEnd(job, ACCEPT, moment.now), dueAt, moment)
   return lifo ? first(step) : step
 }
 

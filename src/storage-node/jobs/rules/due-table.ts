@@ -13,7 +13,7 @@ const WIDTH = 5
 const ENTRIES_MIN = 64
 
 /**
- * The jobs of a schedule: the offset of each id's record, and when it is due. The entries form a binary heap in one typed
+ * The jobs of a queue log: the offset of each id's record, and when it is due. The entries form a binary heap in one typed
  * array, and a hash table with linear probing finds them by id. A job takes 48 bytes, and a million no object.
  */
 export class DueTable {

@@ -15,7 +15,7 @@ export type ChildName = {
 
 /** What a parent knows of its children, with a count of its links in each state. */
 export type Family = Readonly<Record<ChildState, number>> & {
-  /** No other family of its schedule has it, nor that of a job which has had the same id. A restored schedule has another `era`. */
+  /** No other family of its queue log has it, nor that of a job which has had the same id. A restored queue log has another `era`. */
   readonly number: number
   readonly era: string
   /** The index of its next link. */

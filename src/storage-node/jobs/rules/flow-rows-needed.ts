@@ -1,6 +1,6 @@
 // How much of a node's memory a flow needs, and how long a handler waits for that.
 
-/** A handler whose children find no room runs again so often without coming further. `dmq-queue` spreads that over most of an hour. */
+/** A handler whose children find no space runs again so often without coming further. `dmq-queue` spreads that over most of an hour. */
 const WAITS_MAX = 15
 
 /**

@@ -15,7 +15,7 @@ import {
   retriedWithChildren,
 } from './parent-steps.ts'
 import { isCancelled, isFinished, isRunnable, type Status, stateOf } from './status.ts'
-import { finished, first, type Moment, runAnew, type Step, stepTo, withFailure } from './step.ts'
+import { finished, first, type Moment, requeue, type Step, stepTo, withFailure } from './step.ts'
 
 /** A successor that is due stays among the delayed jobs. The end of its predecessor frees it, so this can be any long time. */
 const SUCCESSOR_MS = 86_400_000
@@ -83,22 +83,22 @@ function stepFor(status: Status, command: Command, moment: Moment): Step {
       assert(isRunnable(status) && status.run === '', 'a job is added once')
       if (status.children !== undefined) return blocked(status, status.children, moment)
       if (command.dueAt !== undefined)
-        return runAnew({ ...status, firstDueAt: command.dueAt }, command.dueAt, moment)
-      const step = runAnew(status, undefined, moment)
+        return requeue({ ...status, firstDueAt: command.dueAt }, command.dueAt, moment)
+      const step = requeue(status, undefined, moment)
       return { ...(command.lifo ? first(step) : step), events: [{ event: 'waiting', id }] }
     }
     case 'promote':
       assert(status.list === 'delayed' && status.dueAt <= moment.now, 'only a job that is due is promoted')
       if (status.isSuccessor) return stepTo({ ...status, dueAt: moment.now + SUCCESSOR_MS })
-      return runAnew(status, undefined, moment)
+      return requeue(status, undefined, moment)
     case 'succeed': {
       assert(status.list === 'delayed' && status.isSuccessor === true, 'only a successor succeeds')
       const job = { ...status, isSuccessor: undefined, dueAt: status.firstDueAt! }
-      return job.dueAt > moment.now ? stepTo(job) : runAnew(job, undefined, moment)
+      return job.dueAt > moment.now ? stepTo(job) : requeue(job, undefined, moment)
     }
     case 'signal':
       assert(status.wait?.signal !== undefined, 'only a job that waits for a signal gets one')
-      return runAnew(status, undefined, moment)
+      return requeue(status, undefined, moment)
     case 'lock':
       return lock(status, command, moment)
     case 'expire':
@@ -141,7 +141,7 @@ function moved(status: Status, { dueAt, lifo, leavesChildren, resetsSteps }: Mov
   const takesChildren = !leavesChildren || isCancelled(status)
   if (status.list === 'blocked' || (isFinished(status) && takesChildren && hasChildrenToRetry(status)))
     return retriedWithChildren(job, moment)
-  const step = runAnew(job, dueAt, moment)
+  const step = requeue(job, dueAt, moment)
   return lifo || status.holdsKey ? first(step) : step
 }
 
@@ -151,7 +151,7 @@ type WaitOutcome = {
   readonly result: string | null
 }
 
-/** Returns the step that is to be stored since a command has ended the wait of a job. Null: it has not, or the job will wait anew. */
+/** Returns the step that is to be stored since a command has ended the wait of a job. Null: it has not, or the job will wait again. */
 export function outcomeOfWait({ wait }: Status, command: Command, after: Status): WaitOutcome | null {
   if (wait === undefined || !isRunnable(after)) return null
   const isOver =

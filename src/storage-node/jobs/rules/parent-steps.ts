@@ -4,7 +4,7 @@ import { assert } from '../../../shared/base/assert.ts'
 import { childCount, type Family, familyAfter, isOfBullmq, type Link, type Report } from './family.ts'
 import { finishedDirectly } from './lock-steps.ts'
 import { type Blocked, CANCELLED, isCancelled, isFinished, type Status, stateOf } from './status.ts'
-import { finished, first, type Moment, runAnew, type Step, stepTo, withFailure, withNewRun } from './step.ts'
+import { finished, first, type Moment, requeue, type Step, stepTo, withFailure, withNewRun } from './step.ts'
 
 /** `after` null: the link is dropped. */
 export type LinkChange = { readonly type: 'linkChange'; readonly before: Link; readonly after: Link | null }
@@ -36,7 +36,7 @@ export function isDelayedParent({ list, starts, children }: Status, now: number)
 export function released(status: Status, moment: Moment): Step {
   const { delayMs = 0, deliverAt = moment.now + delayMs, ...children } = status.children!
   const dueAt = deliverAt > moment.now ? deliverAt : undefined
-  const step = runAnew({ ...status, children }, dueAt, moment)
+  const step = requeue({ ...status, children }, dueAt, moment)
   if (moment.rules.isOrdered && status.keyHash !== undefined)
     return { ...step, status: { ...step.status, turn: moment.sequence } }
   return status.priority > 0 && isOfBullmq(children) ? step : first(step)

@@ -67,7 +67,7 @@ export type JobFacts = {
   /** The offset of its data, and how often that has changed. */
   readonly dataAt: number
   readonly revision: number
-  /** Changes each time that the job waits anew or is locked. Empty: it has taken no step yet. */
+  /** Changes each time that the job waits again or is locked. Empty: it has taken no step yet. */
   readonly run: string
   /** The position of the event of which it was made, as `@0-17`. */
   readonly origin?: string | undefined
@@ -105,8 +105,8 @@ export type JobFacts = {
   readonly note?: string | undefined
   /** How long its id is to stay reserved. Left out once that time has begun. */
   readonly reservesMs?: number | undefined
-  /** How often in a row its handler has found no room for children. */
-  readonly roomWaits?: number | undefined
+  /** How often in a row its handler has found no space for children. */
+  readonly capacityWaits?: number | undefined
   readonly parent?: Parent | undefined
   readonly children?: Family | undefined
 }

@@ -54,7 +54,7 @@ export function stepTo(status: Status, events: readonly LifeEvent[] = NONE): Ste
   return { status, isKept: true, events, keep: undefined }
 }
 
-/** Returns the job as it waits anew. */
+/** Returns the job as it waits again. */
 export function withNewRun(
   status: Status,
   dueAt: number | undefined,
@@ -81,7 +81,7 @@ export function withNewRun(
   return next as Delayed | Runnable
 }
 
-export function runAnew(status: Status, dueAt: number | undefined, moment: Moment): Step {
+export function requeue(status: Status, dueAt: number | undefined, moment: Moment): Step {
   const { id } = status
   const event =
     dueAt === undefined ? { event: 'waiting', id, from: stateOf(status) } : { event: 'delayed', id, dueAt }

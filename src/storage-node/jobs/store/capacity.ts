@@ -1,4 +1,4 @@
-// How many more jobs and links a queue may store at its node.
+// Decides how many more jobs and parent-child links a queue may store on its node.
 
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { refusal } from './changes/steps.ts'
@@ -6,10 +6,13 @@ import { HISTORY_MS_MIN } from './history.ts'
 import type { Store } from './store.ts'
 import type { OpenTransaction } from './transaction.ts'
 
-/** Takes so many rows, or returns why they cannot be stored now. `rowsLater` must be free too, for the descendants of a job. */
+/**
+ * Takes capacity for `rows` rows and returns null, or returns the error that says why they cannot be stored
+ * now. There must also be capacity for `rowsLater` rows, which the descendants of the job will need.
+ */
 export type CapacityCheck = (rows: number, rowsLater?: number) => ChangeResult | null
 
-/** `capacityNow` is asked once, since it looks at all schedules of the node. */
+/** The check calls `capacityNow` only once, because that call looks at all queue logs of the node. */
 export function capacityCheck(
   transaction: OpenTransaction,
   capacityNow = transaction.store.capacity,
@@ -30,7 +33,10 @@ export function capacityCheck(
   }
 }
 
-/** For rows that no limit may refuse, or whose capacity was checked before the transaction. */
+/**
+ * Returns a check that never refuses. It is for rows that are exempt from the limit, or whose capacity was
+ * checked before the transaction.
+ */
 export function withoutLimit(transaction: OpenTransaction): CapacityCheck {
   return rows => {
     transaction.newRows += rows
@@ -39,15 +45,17 @@ export function withoutLimit(transaction: OpenTransaction): CapacityCheck {
 }
 
 /**
- * A queue may be full of jobs that wait for others which are not stored yet: parents for their children, and sends for the records before
- * them. If those needed capacity too, the queue would never move again.
+ * A queue can fill up with jobs that wait for other jobs which are not stored yet. Parents wait for their
+ * children, and sent jobs wait for the topic records that precede them. If the awaited jobs needed free
+ * capacity too, the queue would deadlock.
  *
- * Returns how many such jobs a queue takes, however far a failover or other queues have pushed it beyond its limit. Each counts until its
- * row can give way. `waiting`: those that it has, and that have not begun.
+ * Returns how many awaited jobs the queue still accepts, no matter how far a failover or other queues have
+ * pushed it over its limit. Each such job counts until its row can be evicted. `waiting` is the number of
+ * those that the queue already has and that have not started.
  */
-export function spareRowsOf({ table, schedule, spareRows }: Store, waiting: number): number {
+export function spareRowsOf({ table, queueLog, spareRows }: Store, waiting: number): number {
   const recent = (list: 'completed' | 'failed'): number =>
-    table.count(list) - table.countUpTo(list, schedule.now - HISTORY_MS_MIN)
+    table.count(list) - table.countUpTo(list, queueLog.now - HISTORY_MS_MIN)
   const begun = table.count('active') + table.count('retrying') + recent('completed') + recent('failed')
   return spareRows - waiting - begun - table.count('reports')
 }

@@ -1,4 +1,4 @@
-// Finds a job by what is known of it, in whichever row it is.
+// Finds a job by its id, its run id or its place in a flow, even if it has moved to another row.
 
 import { hashOf } from '../log/job-keys.ts'
 import type { Parent } from '../rules/family.ts'
@@ -20,7 +20,7 @@ export function jobOfRun(reader: Reader, runId: string): Status | undefined {
   return told ?? [jobOfAlias(reader, ALIAS.run(runId))].find(isMeant)
 }
 
-/** With a run id it is that very job, whichever has the id now. */
+/** Given a run id, this returns exactly that job, even if another job has its id now. */
 export function jobOf(
   reader: Reader,
   { id = '', runId }: { readonly id?: string; readonly runId?: string },
@@ -29,7 +29,7 @@ export function jobOf(
   return runId === undefined || (holder && runIdOfJob(holder)) === runId ? holder : jobOfRun(reader, runId)
 }
 
-/** Undefined: it is gone. */
+/** Returns the parent with this family number, or undefined if it no longer exists. */
 export function jobWithFamily(reader: Reader, id: string, family: number): Status | undefined {
   const holder = reader.status(id)
   const job = holder?.children?.number === family ? holder : jobOfAlias(reader, ALIAS.family(family))
@@ -38,7 +38,7 @@ export function jobWithFamily(reader: Reader, id: string, family: number): Statu
 
 export type Child = Status & { readonly parent: Parent }
 
-/** Returns the job of a link from another queue. */
+/** Returns the child that was added for a link in its parent's queue. */
 export function childOf(
   reader: Reader,
   id: string,
@@ -55,30 +55,36 @@ export function successorOf(reader: Reader, job: Status | undefined): Status | u
   return next?.isSuccessor ? next : undefined
 }
 
-/** Returns the ranks of the aliases of the jobs that were sent with an id and are set aside. */
-function namesakeRanks({ table }: Store, id: string): [first: number, end: number] {
+/**
+ * Returns the range of the alias list that points to the jobs which were sent with this id, but are stored
+ * under their run ids because another job has taken the id.
+ */
+function sameIdRanks({ table }: Store, id: string): [first: number, end: number] {
   if (table.count('aliases') === 0) return [0, 0]
   const [hash] = hashOf('status', id)
   return [table.countUpTo('aliases', hash - 1), table.countUpTo('aliases', hash)]
 }
 
-export function hasNamesakes(store: Store, id: string): boolean {
-  const [first, end] = namesakeRanks(store, id)
+export function hasJobsWithSameId(store: Store, id: string): boolean {
+  const [first, end] = sameIdRanks(store, id)
   return end > first
 }
 
-/** Resolves with the rows of up to `max` of those, the newest first. */
-export async function namesakesOf(store: Store, id: string, max: number): Promise<string[]> {
-  const [first, end] = namesakeRanks(store, id)
+/** Resolves with the row names of up to `max` other jobs that were sent with this id, newest first. */
+export async function jobsWithSameId(store: Store, id: string, max: number): Promise<string[]> {
+  const [first, end] = sameIdRanks(store, id)
   const rows = store.table.slice('aliases', Math.max(first, end - max), end).reverse()
   const aliases = await Array.fromAsync(rows, row => store.valueAt<Alias>(row, 'alias'))
   return aliases.flatMap(alias => alias?.id ?? [])
 }
 
 /** A repeating job may have thousands of dead runs, so only the newest are read. */
-export const NAMESAKES_READ = 20
+export const SAME_ID_JOBS_READ = 20
 
-/** Resolves with the job that a user means by an id: an unfinished one, or else the newest. */
+/**
+ * Resolves with the job that a user means by an id. That is an unfinished job if there is one, and otherwise
+ * the newest.
+ */
 export async function jobMeantBy(
   store: Store,
   id: string,
@@ -88,8 +94,8 @@ export async function jobMeantBy(
     const job = reader.status(id)
     return (prefersSuccessor && successorOf(reader, job)) || job
   })
-  if ((holder !== undefined && !isFinished(holder)) || !hasNamesakes(store, id)) return holder
-  const rows = await namesakesOf(store, id, NAMESAKES_READ)
+  if ((holder !== undefined && !isFinished(holder)) || !hasJobsWithSameId(store, id)) return holder
+  const rows = await jobsWithSameId(store, id, SAME_ID_JOBS_READ)
   const others = await Array.fromAsync(rows, row => store.read(reader => reader.status(row)))
   return others.find(one => one !== undefined && !isFinished(one)) ?? holder ?? others[0]
 }

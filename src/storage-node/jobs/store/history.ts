@@ -1,4 +1,4 @@
-// The finished jobs that a queue keeps, and how they go.
+// Decides which finished jobs a queue keeps, and removes the others.
 
 import type { JobSummary } from 'dmq-wire/rest/job-read-schemas'
 import { unlessNotReady } from '../log/not-ready.ts'
@@ -11,15 +11,21 @@ import { forget } from './changes/steps.ts'
 import type { Store } from './store.ts'
 import type { Written } from './transaction.ts'
 
-/** A finished job is kept this long at least, so that its sender can read its result. Only a job itself can ask for less. */
+/**
+ * A finished job is kept at least this long, so that its sender can read its result. Only the options of a
+ * job itself can ask for less.
+ */
 export const HISTORY_MS_MIN = 60_000
 
 const AT_ONCE = 2_000
 const ROWS_MIN = 16
-/** A job may have reached its age just after the last look. */
+/** This margin covers a job that reached its age limit just after the last check. */
 const MARGIN_MS = 1_000
 const EVICTIONS_SHOWN_MS = 3_600_000
-/** Completed jobs give way by so many rows at least, or each send on a full node would wait for a write of its own. */
+/**
+ * An eviction frees at least this many rows. Otherwise each send to a full node would wait for an eviction of
+ * its own.
+ */
 const COMPLETED_EVICTED_MIN = 2_000
 
 export type Trim = Keep & { readonly list: 'completed' | 'failed' }
@@ -28,13 +34,15 @@ export class JobHistory {
   readonly #store: Store
   readonly #linksDropped: () => Promise<void>
   readonly #migration: { readonly deadMs: number }
-  /** What finished jobs have asked for with `keep`, and is not done yet. */
+  /** Holds the trims that finished jobs have requested with `keep`, and that have not run yet. */
   readonly #asked = new Map<string, Trim>()
   readonly #starts: Starts = { history: { place: null }, oldest: { place: null } }
   #evicted: { readonly at: number; readonly count: number } | null = null
   #cancelledAt = 0
 
-  /** `linksDropped` resolves when the links of deleted parents are gone too, and so their rows are free. */
+  /**
+   * `linksDropped` resolves once the links of deleted parents are deleted too, so that their rows are free.
+   */
   constructor(store: Store, linksDropped: () => Promise<void>, migration: { readonly deadMs: number }) {
     this.#migration = migration
     this.#store = store
@@ -50,26 +58,31 @@ export class JobHistory {
     return this.#asked.size > 0
   }
 
-  /** A request awaits this before its commit, so a client that hears of a job's end no longer finds the jobs that it has pushed out. */
+  /**
+   * A request awaits this before its commit. So once a client learns that a job has finished, it no longer
+   * finds the older jobs that this job's `keep` option removes.
+   */
   async trimAsAsked(): Promise<void> {
     const trims = [...this.#asked.values()]
     this.#asked.clear()
     for (const one of trims) await trim(this.#store, one)
   }
 
-  /** Removes the jobs that are beyond the history of their queue. Resolves with whether more may be. */
+  /**
+   * Removes the jobs that exceed the history limits of their queue. Resolves with true if more may remain.
+   */
   async expire(): Promise<boolean> {
     const failed = (await this.#expireDead()) + (await this.#expireCancelled())
     return failed + (await this.#expire('completed')) >= AT_ONCE
   }
 
-  /** Resolves with the time at which the next finished job reaches an age that matters. */
+  /** Resolves with the next time at which a finished job reaches one of the age limits. */
   async nextExpiry(): Promise<number> {
-    const { table, schedule, rules } = this.#store
+    const { table, queueLog, rules } = this.#store
     const { kept } = await this.#store.counters()
     const ages = [HISTORY_MS_MIN, rules.history.ms, this.deadMs, kept?.completed?.ms ?? 0]
     const reaches = (list: Trim['list'], ms: number): number => {
-      const older = table.countUpTo(list, schedule.now - ms - MARGIN_MS)
+      const older = table.countUpTo(list, queueLog.now - ms - MARGIN_MS)
       return (table.slice(list, older, older + 1)[0]?.sortKey ?? Number.POSITIVE_INFINITY) + ms
     }
     return Math.min(...ages.flatMap(ms => [reaches('completed', ms), reaches('failed', ms)]))
@@ -98,7 +111,7 @@ export class JobHistory {
     }
   }
 
-  /** Only by what a user has set. */
+  /** Dead jobs expire only if a user has set a limit on their number or their age. */
   async #expireDead(): Promise<number> {
     const { count } = this.#store.rules.dead
     const ms = this.deadMs
@@ -107,17 +120,20 @@ export class JobHistory {
     return trim(this.#store, rule, { keptMs: HISTORY_MS_MIN })
   }
 
-  /** 0: no age ends a dead job. */
+  /** Returns the age at which dead jobs are removed, or 0 if there is no age limit. */
   get deadMs(): number {
     return this.#store.rules.dead.ms ?? this.#migration.deadMs
   }
 
-  /** Somebody has decided about these, and no alert would tell that they fill the node. To find them takes a walk through the dead jobs. */
+  /**
+   * Cancelled jobs expire like completed ones, because someone has already decided about them, and no alert
+   * would report that they fill the node. Finding them takes a scan of the dead jobs, so it is done rarely.
+   */
   async #expireCancelled(): Promise<number> {
     const store = this.#store
-    const { table, schedule, rules } = store
+    const { table, queueLog, rules } = store
     const cancelled = table.countMarked('failed', MARKS.cancelled)
-    if (cancelled === 0 || Math.abs(schedule.now - this.#cancelledAt) < HISTORY_MS_MIN) return 0
+    if (cancelled === 0 || Math.abs(queueLog.now - this.#cancelledAt) < HISTORY_MS_MIN) return 0
     const gone = await trim(
       store,
       { ...rules.history, list: 'failed' },
@@ -127,11 +143,14 @@ export class JobHistory {
         spared: table.count('failed') - cancelled,
       },
     )
-    if (gone < AT_ONCE) this.#cancelledAt = schedule.now
+    if (gone < AT_ONCE) this.#cancelledAt = queueLog.now
     return gone
   }
 
-  /** Removes up to `count` completed jobs while the node lacks capacity, the oldest first. Resolves with how many have gone. */
+  /**
+   * Removes up to `count` completed jobs, oldest first, for as long as the node lacks capacity. Resolves with
+   * the number of jobs removed.
+   */
   async evict(count: number, lacking: () => number): Promise<number> {
     const store = this.#store
     const rule = { list: 'completed', count: countEvictable(store.table) - count } as const
@@ -160,35 +179,37 @@ export class JobHistory {
   }
 }
 
-/** A job of BullMQ that went early would let its id be added again. */
+/**
+ * BullMQ jobs with a custom id are not evictable, because removing one early would let its id be added again.
+ */
 export function countEvictable(table: StatusTable): number {
   return table.count('completed') - table.countMarked('completed', MARKS.keepsId)
 }
 
-/** All rows before this place are spared, so no later look has to pass them again. */
+/** All rows before this place are exempt from removal, so later scans start here. */
 type Start = { place: Place | null }
 type Starts = Record<'history' | 'oldest', Start>
 
 type Limits = {
-  /** Younger jobs stay in any case. */
+  /** Jobs that finished less than this long ago are always kept. */
   readonly keptMs?: number
-  /** So many of the oldest are left alone, and do not count. */
+  /** This many of the oldest jobs are skipped, and do not count towards the limit. */
   readonly from?: number
-  /** It ends when so many jobs and links are freed. */
+  /** The trim stops once it has freed this many jobs and links. */
   readonly rowsMax?: number
-  /** These stay, and do not count. `spared`: their number. */
+  /** Rows that pass this test are kept, and do not count towards the limit. `spared` is their number. */
   readonly isSpared?: (row: Row) => boolean
   readonly spared?: number
   readonly start?: Start
 }
 
-/** Returns the oldest rows that are too many or too old, a few thousand at most. */
-function rowsBeyond({ table, schedule, rules }: Store, { list, count, ms }: Trim, limits: Limits): Row[] {
+/** Returns the oldest rows that exceed the limit on number or age, at most a few thousand at a time. */
+function rowsBeyond({ table, queueLog, rules }: Store, { list, count, ms }: Trim, limits: Limits): Row[] {
   const { keptMs = 0, from = 0, spared = 0, isSpared, start = { place: null } } = limits
   let excess = count === undefined ? 0 : table.count(list) - from - spared - count
-  const oldEnd = ms === undefined ? 0 : table.countUpTo(list, schedule.now - ms)
-  const end = keptMs === 0 ? table.count(list) : table.countUpTo(list, schedule.now - keptMs)
-  // A dead letter that is still to be written has no other source.
+  const oldEnd = ms === undefined ? 0 : table.countUpTo(list, queueLog.now - ms)
+  const end = keptMs === 0 ? table.count(list) : table.countUpTo(list, queueLog.now - keptMs)
+  // A job must stay until its dead letter is written, because the job is the only source for that letter.
   const isNeeded = (row: Row): boolean =>
     isLetterDue(row) || (list === 'failed' && rules.deadHoldsKey && hasMark(row.turn, MARKS.holdsKey))
   const rows: Row[] = []
@@ -213,7 +234,7 @@ function rowsBeyond({ table, schedule, rules }: Store, { list, count, ms }: Trim
 /** Removes the oldest finished jobs. Resolves with their number. */
 async function trim(store: Store, rule: Trim, limits: Limits = {}): Promise<number> {
   const { keptMs = 0, rowsMax = Number.POSITIVE_INFINITY } = limits
-  // One whose removal fits into no write stays. If it counted, the callers would try it for ever.
+  // A job whose removal fits into no batch stays. It is not counted, or the callers would retry it for ever.
   let gone = 0
   let freed = 0
   await store.writeEach(

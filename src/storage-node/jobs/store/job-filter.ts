@@ -1,4 +1,4 @@
-// One rule for what a search finds, whichever source has the job.
+// Every search uses this filter, so that it matches the same jobs wherever they are stored.
 
 import { lastSetbackOf } from 'dmq-wire/rest/found-job'
 import type { DeadFilter } from 'dmq-wire/rest/letter-schemas'
@@ -19,13 +19,16 @@ export type Searched = Required<KeyAndValue> & {
   readonly isDecoded?: true | undefined
 }
 
-/** `keyHash`: no job whose key has another hash passes it. `isOnlyKey`: every job with that hash does. */
+/**
+ * If `keyHash` is set, only jobs whose key has that hash can match. If `isOnlyKey` is true, the filter tests
+ * nothing but the key, so all of those jobs match.
+ */
 export type JobTest = ((job: Searched) => boolean) & {
   readonly keyHash: number | undefined
   readonly isOnlyKey: boolean
 }
 
-/** Null: the filter is empty. Throws if `where` cannot be read. */
+/** Returns null if the filter is empty. Throws if `where` cannot be parsed. */
 export function jobTestOf(filter: DeadFilter = {}): JobTest | null {
   const { jobName, reason, reasonGroup, search, where } = filter
   const key = wantedKeyOf(filter)
@@ -46,7 +49,9 @@ function hasReason({ reason }: Searched, wanted: string): boolean {
   return reason.includes(wanted) || (wanted.includes('<') && reasonGroupOf(reason) === wanted)
 }
 
-/** The headers that the queue adds are full of digits, and would match any search for a number. */
+/**
+ * The headers that the queue adds are skipped, because they are full of digits and would match any number.
+ */
 function hasText({ id, name, position, reason, key, value, headers }: Searched, text: string): boolean {
   const own = headers.filter(header => !isOwnHeader(header.name)).map(header => header.value)
   const isMadeUp = id === `${position.partition}-${position.offset}`
@@ -58,7 +63,9 @@ function hasText({ id, name, position, reason, key, value, headers }: Searched, 
   )
 }
 
-/** `data`: the record with the key, value and headers of the job. Null: it was deleted. */
+/**
+ * `data` is the record with the key, value and headers of the job, or null if that record has been deleted.
+ */
 export function searchedIn(
   {
     id,

@@ -1,11 +1,12 @@
-// A job as a record: its dead letter, and what older releases have written to its topic for each of its runs.
+// Represents a job as a Kafka record. Dead letters have this form, and so do the records that older releases
+// wrote to the queue's topic for each run of a job.
 
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { OwnSettings } from 'dmq-wire/rest/new-job-schemas'
 import { ATTEMPTS_MARK, DEAD_MARK, FLOW_HEADER, NAME_HEADER, RUN_HEADER } from 'dmq-wire/rest/status-limits'
 import { validatorFor } from '../../../shared/http/validation.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
-import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { isDeadLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Position } from '../rules/attempt.ts'
@@ -14,7 +15,10 @@ import { isInFlow, type Status } from '../rules/status.ts'
 import { keyError } from './changes/add.ts'
 import type { Headers } from './job-id.ts'
 
-/** `isFirst`: other queues on the topic take only this run. `isRedriven`: it is a dead letter that was sent as a new record. */
+/**
+ * `isFirst` marks the first run of a job, which is the only one that other queues on the same topic consume.
+ * `isRedriven` marks a dead letter that was sent again as a new record.
+ */
 export type RunHeader = {
   readonly run: string
   readonly addedAt: number
@@ -23,7 +27,7 @@ export type RunHeader = {
   readonly isRedriven: boolean
 }
 
-export function runHeaderIn(text: string): RunHeader {
+export function parseRunHeader(text: string): RunHeader {
   const [run = '', addedAt, revision, ...marks] = text.split(' ')
   return {
     run,
@@ -37,12 +41,18 @@ export function runHeaderIn(text: string): RunHeader {
 const SETTINGS_MARK = ' settings='
 const checkSettings = validatorFor(OwnSettings, 'body')
 
-/** The queue counts the deliveries of each record, and the dead letter is to count those of the job. */
+/**
+ * Carries the attempts of earlier runs. A queue counts the deliveries of each record, but a dead letter has
+ * to show the attempts of the whole job.
+ */
 function attemptsMarkOf({ list, attempts }: Status): string {
   return list === 'failed' || attempts === 0 ? '' : ATTEMPTS_MARK + attempts
 }
 
-/** A dead letter may outlast its status, and a backup may have a record without its status. */
+/**
+ * The record carries the job's settings, because a dead letter may outlast the job's status, and a backup may
+ * contain a record without its status.
+ */
 function settingsMarkOf({ priority, attemptsMax: attempts, backoff }: Status): string {
   const json = JSON.stringify({ priority: priority || undefined, attempts, backoff } satisfies Record<
     keyof OwnSettings,
@@ -51,14 +61,17 @@ function settingsMarkOf({ priority, attemptsMax: attempts, backoff }: Status): s
   return json === '{}' ? '' : SETTINGS_MARK + json
 }
 
-/** `header`: the run header of a record or a dead letter, which any producer may have written. */
+/**
+ * Parses the job settings in the run header of a record or a dead letter. They are validated, because any
+ * producer may have written that header.
+ */
 export function settingsIn(header: string, queue: { readonly rules: ShareRules }): OwnSettings {
   const json = header.split(SETTINGS_MARK)[1]?.split(' ')[0]
   if (json === undefined) return {}
   try {
     const settings: OwnSettings = JSON.parse(json)
     if (checkSettings(settings) !== true) return {}
-    // The queue may refuse a setting now that it took when the job was sent.
+    // The queue may now reject a setting that it accepted when the job was sent.
     return Object.fromEntries(
       Object.entries(settings).filter(([name, value]) => keyError(queue, { [name]: value }) === null),
     )
@@ -68,22 +81,26 @@ export function settingsIn(header: string, queue: { readonly rules: ShareRules }
 }
 
 /**
- * Returns the run header of a record in a queue's topic; null: it has none. A dead letter that a client has written back is a new job, and
- * would pass for a repeat of the run that has died.
+ * Returns the run header of a record in a queue's topic, or null if it has none. The header is ignored in a
+ * dead letter that a client has written back. That record is a new job, and would otherwise be mistaken for a
+ * duplicate of the run that died.
  */
 export function runHeaderAmong(headers: Headers): string | null {
   const at = headers.findLastIndex(({ name }) => name === RUN_HEADER)
   const value = headers[at]?.value
   if (typeof value !== 'string') return null
-  return value.endsWith(DEAD_MARK) || headers.findLastIndex(isLetterHeader) > at ? null : value
+  return value.endsWith(DEAD_MARK) || headers.findLastIndex(isDeadLetterHeader) > at ? null : value
 }
 
-/** Returns the run that a record is. One that was not sent as a job is named by its position. */
+/**
+ * Returns the name of the run that a record represents. A record that was not sent as a job is named by its
+ * partition and offset.
+ */
 export function runAt(header: string | null, { partition, offset }: Position): string {
-  return header === null ? `@${partition}-${offset}` : runHeaderIn(header).run
+  return header === null ? `@${partition}-${offset}` : parseRunHeader(header).run
 }
 
-/** The record has all of the job. */
+/** Builds a self-contained record of the job from its status and its data. */
 export function recordOfJob(status: Status, data: KeyAndValue): KeyAndValue {
   const { run, addedAt, revision } = status
   const own = [
@@ -105,7 +122,7 @@ export function recordOfJob(status: Status, data: KeyAndValue): KeyAndValue {
   }
 }
 
-/** Returns what a worker is told of a job by headers, beside its id. */
+/** Returns the headers that describe a job to its worker, except for the header with its id. */
 export function jobHeadersOf(status: Status): { name: string; value: string }[] {
   const { name, addedAt, firstDueAt = addedAt } = status
   return [

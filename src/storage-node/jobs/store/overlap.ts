@@ -1,5 +1,6 @@
-// A process that sends and works would get the responses to both at once, so that it and the node would take turns. If a large request has
-// its own transaction, its client works on the response while the node works on the next request.
+// If a process both sends jobs and works on them, one shared transaction would answer both of its requests at
+// once, and the process and the node would take turns being idle. When a large request gets its own
+// transaction, the client handles that response while the node works on the next request.
 
 import type { Clock } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
@@ -7,16 +8,19 @@ import { nextTurn } from '../../../shared/io/in-steps.ts'
 /** A transaction with fewer jobs is not worth a sync of its own. */
 const LARGE_JOBS = 16
 const CHANGES_BETWEEN_PAUSES = 8
-/** A slow commit moves the estimate only by this share: it may have been noticed late, behind a long transaction. */
+/**
+ * A slow commit raises the estimate by only this fraction of the difference, because a long transaction may
+ * have kept the node from noticing the commit in time.
+ */
 const RISE = 1 / 8
 
-/** Decides when a transaction takes no further request. */
+/** Decides when a transaction stops accepting further requests. */
 export class Overlap {
   readonly #clock: Clock
-  /** What a commit takes of late. Null: none was timed yet. */
+  /** The estimated duration of a commit. It is null until the first commit has been timed. */
   #commitMs: number | null = null
   #beganAt = 0
-  /** Large transactions that were cut off from the next request, and are not committed yet. */
+  /** Counts the large transactions that were ended before the next request, and are not committed yet. */
   #ahead = 0
 
   constructor(clock: Clock) {
@@ -28,8 +32,8 @@ export class Overlap {
   }
 
   /**
-   * True if the commit of this transaction would be over while the next one is made. With a slow disk or distant replicas it would not, and
-   * each request would wait for the other's commit before its own.
+   * Returns true if this transaction is expected to commit while the next one is being built. With a slow
+   * disk or distant replicas it would not, and each request would wait for the other's commit before its own.
    */
   shouldEnd(jobs: number): boolean {
     return (
@@ -39,7 +43,10 @@ export class Overlap {
     )
   }
 
-  /** For a transaction that is appended. Returns whether the next one should let its sync begin first. */
+  /**
+   * Times the commit of a transaction that was just appended. Returns true if the next transaction should let
+   * the disk sync of this one begin first.
+   */
   appended(jobs: number, committed: () => Promise<boolean>): boolean {
     if (jobs < LARGE_JOBS) return false
     const overlaps = this.shouldEnd(jobs)
@@ -54,7 +61,10 @@ export class Overlap {
     return overlaps
   }
 
-  /** Lets the responses to an earlier transaction go out in the middle of a long one. Null: go on at once. */
+  /**
+   * Yields in the middle of a long transaction, so that the responses to an earlier one can be sent. Returns
+   * null if the caller should continue at once.
+   */
   pauseAfter(changes: number): Promise<void> | null {
     return this.#ahead > 0 && changes % CHANGES_BETWEEN_PAUSES === 0 ? nextTurn(this.#clock) : null
   }

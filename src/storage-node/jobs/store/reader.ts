@@ -16,10 +16,12 @@ class NotInMemory {
 }
 
 /**
- * An *operation* is a plain function, which waits for nothing. If it reads a record that is not in memory, it is taken back, the record is
- * read from the disk, and it runs again. So the jobs that are in memory cost no promise, and the others take the same code.
+ * An operation is a synchronous function. If it reads a record that is not in memory, its changes are rolled
+ * back, the record is read from disk, and the operation runs again. So jobs that are in memory cost no
+ * promise, and all other jobs use the same code.
  *
- * Hence two rules. An operation changes nothing outside its transaction before its last read. And it reads a few records, not a list of them.
+ * Two rules follow. An operation must not change anything outside its transaction before its last read. And
+ * it should read only a few records, not a whole list, because each miss runs it again.
  */
 export type Operation<On, T> = (on: On) => NoPromise<T>
 export type NoPromise<T> = T extends PromiseLike<unknown> ? never : T
@@ -27,7 +29,10 @@ export type NoPromise<T> = T extends PromiseLike<unknown> ? never : T
 /** Reads the records of a store within operations. */
 export class Reader {
   readonly store: Store
-  /** What the present operation has had to wait for. A cache could drop it before the operation runs again. */
+  /**
+   * Holds the records that were read from disk for the current operation, because a cache could evict them
+   * before the operation runs again.
+   */
   #fetched: Map<number, ReadRecord | null> | null = null
 
   constructor(store: Store) {
@@ -55,11 +60,11 @@ export class Reader {
     return operation(this)
   }
 
-  /** Null: it was deleted. */
+  /** Returns null if the record has been deleted. */
   recordAt(offset: number): ReadRecord | null {
     const fetched = this.#fetched?.get(offset)
     if (fetched !== undefined) return fetched
-    const record = this.store.schedule.recordAtOnce(offset)
+    const record = this.store.queueLog.recordAtOnce(offset)
     if (record === null) throw new NotInMemory(offset)
     return record
   }
@@ -67,7 +72,7 @@ export class Reader {
   valueAt<T>(row: Row | undefined, kind?: Kind): T | undefined {
     if (row === undefined) return undefined
     const { store } = this
-    // Only what this leader has written is known to be of its kind.
+    // The cache does not check kinds, so it is trusted only for records that this leader wrote itself.
     const recent =
       kind === undefined || row.offset >= store.firstOffset ? store.recentAt<T>(row.offset) : undefined
     return recent ?? store.valueIn<T>(row, this.recordAt(row.offset), kind)
@@ -77,7 +82,7 @@ export class Reader {
     return this.valueAt<T>(this.store.rowOf(kind, name), kind)
   }
 
-  /** For a row whose value is a text, and no JSON. */
+  /** Reads a row whose value is plain text rather than JSON. */
   text(kind: Kind, name: string): string | undefined {
     const row = this.store.rowOf(kind, name)
     const record = row && this.recordAt(row.offset)
@@ -88,7 +93,7 @@ export class Reader {
     return this.valueAt<Status>(this.store.rowOf('status', id))
   }
 
-  /** The data or the result of a job. Null: it was deleted. */
+  /** Returns the data or the result of a job, or null if its record has been deleted. */
   record(offset: number): KeyAndValue | null {
     return this.store.recentDataAt(offset) ?? this.recordAt(offset)
   }

@@ -1,13 +1,16 @@
 import { RecentMap } from '../../../shared/base/recent-map.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 
-/** What an entry takes beside its text. */
+/** The bytes that an entry takes in addition to its content. */
 const OVERHEAD = 256
-/** Larger ones are read again. */
+/** Larger records are not cached, and are read from the log again. */
 const LENGTH_MAX = 16 * 1024
 const BLOCK_BYTES = 4 * LENGTH_MAX
 
-/** The statuses and data that the schedules of a node have written last. A job is changed several times within moments. */
+/**
+ * Caches the statuses and job data that the queue logs of a node have written most recently, because a job
+ * usually changes several times within moments.
+ */
 export class RecentRecords {
   readonly #all: RecentMap<
     number,
@@ -21,7 +24,10 @@ export class RecentRecords {
     this.#all = new RecentMap(bytesMax / 2)
   }
 
-  /** Each leader epoch of a schedule takes one, since its offsets may mean other records than before. */
+  /**
+   * Returns a new owner number. A queue log takes one for each leader epoch, because the same offset may hold
+   * a different record after a change of leader.
+   */
   newOwner(): number {
     return ++this.#owners
   }
@@ -36,7 +42,7 @@ export class RecentRecords {
       this.#all.set(keyOf(owner, offset), { owner, offset, value }, OVERHEAD + 2 * length)
   }
 
-  /** For the value and the headers of a job. */
+  /** Caches the value and the headers of a job. */
   setData(owner: number, offset: number, data: KeyAndValue): void {
     const length = contentBytes(data)
     if (length > LENGTH_MAX) return
@@ -45,8 +51,9 @@ export class RecentRecords {
   }
 
   /**
-   * Any small buffer of Node keeps a shared block of 64 KiB in memory, so a trickle of jobs on a busy node would keep one each. These blocks
-   * hold only data that is counted here, and that is forgotten in the order in which it came.
+   * Copies bytes into a block that this cache owns. A small Node.js buffer keeps its whole shared 64 KiB
+   * block in memory, so on a busy node each job of a slow queue would pin one such block. The cache's own
+   * blocks hold only data that it counts, and that it evicts in insertion order.
    */
   #copy(bytes: Buffer | null): Buffer | null {
     if (bytes === null) return null
@@ -65,7 +72,9 @@ export class RecentRecords {
   }
 }
 
-/** Two entries may share a key. It has 30 bits, since V8 is slow to look up larger numbers. */
+/**
+ * Keys can collide, so `get` checks the entry. A key has 30 bits, because V8 looks up larger numbers slowly.
+ */
 function keyOf(owner: number, offset: number): number {
   return (offset + Math.imul(owner, 0x9e3779b1)) & 0x3fffffff
 }

@@ -1,18 +1,24 @@
 import type { ParkingLimits } from '../rules/keys/parking.ts'
 
-/** Where the work on many jobs stops, to go on in a later request or commit. No result may depend on these. */
+/**
+ * Work on many jobs stops at these limits, and continues in a later request or commit. They only divide the
+ * work, so no result may depend on them.
+ */
 export type StepLimits = {
-  /** The links or reports in one request to another queue. */
+  /** One request to another queue carries at most this many links or reports. */
   readonly items: number
-  /** The links for which an order is carried out in one commit. */
+  /** One commit applies a parent's order, such as a retry, to at most this many links to its children. */
   readonly links: number
-  /** The jobs that a purge looks at in one transaction. All other queues of the node wait meanwhile. */
+  /**
+   * A purge examines at most this many jobs in one transaction, because the node's other queues wait
+   * meanwhile.
+   */
   readonly jobs: number
-  /** The same in one request. */
+  /** A purge examines at most this many jobs in one request. */
   readonly jobsInRequest: number
-  /** The families and reports that a response names one by one. */
+  /** A response lists at most this many pending families and reports individually. */
   readonly named: number
-  /** For how long a request waits for other queues. Then its response says what is left. */
+  /** A request waits this long for other queues. After that, its response says what is still pending. */
   readonly waitMs: number
   readonly parking: ParkingLimits
 }
@@ -27,7 +33,7 @@ export const USUAL_STEPS: StepLimits = {
   parking: { jobs: { shared: 20_000, most: 1_000 }, retrying: 10_000, turns: 64 },
 }
 
-/** For tests, whose few jobs then pass each limit. */
+/** Tests use these limits, so that a few jobs are enough to exceed each of them. */
 export const SMALL_STEPS: StepLimits = {
   items: 1,
   links: 2,

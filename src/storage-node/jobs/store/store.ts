@@ -7,10 +7,10 @@ import { subscribedTopicOf, topicOfQueue } from '../../../shared/metadata/subscr
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { BackgroundTask, type TaskWork } from '../log/background-task.ts'
 import { hashOf, hasKind, type Kind } from '../log/job-keys.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import { Routine, type RoutineWork } from '../log/routine.ts'
-import type { ScheduleLeader } from '../log/schedule-leader.ts'
+import type { QueueLogLeader } from '../log/queue-log-leader.ts'
 import type { Status } from '../rules/status.ts'
 import type { Row, StatusTable } from '../rules/table/status-table.ts'
 import { type Counters, countersOfNewLeader } from './counters.ts'
@@ -26,7 +26,7 @@ import { USUAL_STEPS } from './step-limits.ts'
 import type { OpenTransaction, Written } from './transaction.ts'
 import { Transaction } from './transaction.ts'
 
-/** Returned by work that has changed nothing, and needs a transaction of its own. */
+/** Work returns this if it has changed nothing and needs to run again in a transaction of its own. */
 export const ALONE = Symbol('alone')
 
 const SPARE_ROWS = 1_000
@@ -34,17 +34,19 @@ const SPARE_ROWS = 1_000
 export type StoreParts = {
   readonly broker: Broker
   readonly recent: RecentRecords
-  /** For how many more rows the queue has capacity. It is negative beyond its limit. */
+  /**
+   * Returns how many more rows the queue can store. The number is negative if the queue is over its limit.
+   */
   readonly capacity: () => number
-  /** Counts the rows that are free when the workers of this node's queues have caught up. */
+  /** Counts the rows that will be free once the workers of this node's queues have caught up. */
   readonly passingRows: () => number
   readonly spareRows?: number | undefined
   readonly steps?: StepLimits | undefined
 }
 
-/** What the other rooms of a leader add to each transaction. */
+/** The other modules of a leader take part in each transaction through these hooks. */
 export type StoreHooks = {
-  /** The last step of each transaction. */
+  /** Runs as the last step of each transaction. */
   readonly beforeAppend: (transaction: OpenTransaction) => Soon<void>
   readonly written: (written: Written) => void
 }
@@ -57,7 +59,7 @@ type Work = {
   result: unknown
 }
 
-/** What holds until the metadata changes. */
+/** These values are derived from the cluster metadata, and are cached until it changes. */
 type Facts = {
   readonly image: Image
   readonly version: number
@@ -67,62 +69,71 @@ type Facts = {
   readonly rules: ShareRules
   readonly batchBytesMax: number
   readonly jobBytesMax: number
-  readonly resultBytesMax: number | undefined
+  readonly resultBytesMax: number
 }
 
-/** Reads and writes the records of a queue's jobs. One transaction runs at a time, and none waits for a commit. */
+/**
+ * Reads and writes the records of a queue's jobs. One transaction runs at a time, and none waits for a
+ * commit.
+ */
 export class Store {
-  /** Of the workers' rate limit, which only their requests name. */
+  /**
+   * The last window of the workers' rate limit that was used up. It is remembered here because that limit is
+   * known only from the workers' requests.
+   */
   lastFullWindow: { readonly max: number; readonly ms: number; readonly end: number } | null = null
-  /** True: its subscription knows of unread events, so the queue is not drained. `owesDrained`: it would have been. */
+  /**
+   * This is true while the queue's subscription knows of unread events, so the queue does not count as
+   * drained. `owesDrained` is true if a `drained` event was withheld for that reason.
+   */
   isBehind = false
   owesDrained = false
-  /** Null while the log is migrated. */
+  /** This is null while the queue log is being migrated. */
   hooks: StoreHooks | null = null
   readonly broker: Broker
-  readonly schedule: ScheduleLeader
+  readonly queueLog: QueueLogLeader
   readonly keys = new Keys(this)
   readonly overlap: Overlap
   readonly capacity: StoreParts['capacity']
   readonly passingRows: StoreParts['passingRows']
-  /** The jobs for which others wait may pass the queue's limit by so many rows. */
+  /** Jobs that other jobs wait for may exceed the queue's limit by this many rows. */
   readonly spareRows: number
   readonly steps: StepLimits
-  /** The end of the log when this leader began. */
+  /** The log end offset at the time when this node became the leader. */
   readonly firstOffset: number
   readonly #parts: StoreParts
   readonly #owner: number
   readonly #waiting: Work[] = []
-  readonly #routines: Routine[] = []
+  readonly #tasks: BackgroundTask[] = []
   #isWriting = false
   #known: Facts | null = null
   #counters: Counters | null = null
-  /** The proof that the reads of this moment share. */
+  /** The pending proof of leadership, which concurrent reads share. */
   #proof: Promise<boolean> | null = null
 
-  constructor(schedule: ScheduleLeader, parts: StoreParts) {
+  constructor(queueLog: QueueLogLeader, parts: StoreParts) {
     this.broker = parts.broker
-    this.schedule = schedule
+    this.queueLog = queueLog
     this.overlap = new Overlap(parts.broker.clock)
 
     this.capacity = parts.capacity
     this.passingRows = parts.passingRows
     this.spareRows = parts.spareRows ?? SPARE_ROWS
     this.steps = parts.steps ?? USUAL_STEPS
-    this.firstOffset = schedule.held.end
+    this.firstOffset = queueLog.hosted.end
     this.#parts = parts
     this.#owner = parts.recent.newOwner()
   }
 
   get table(): StatusTable {
-    return this.schedule.statuses.table
+    return this.queueLog.statuses.table
   }
 
   get #facts(): Facts {
     const { clusterView } = this.broker
     const { image } = clusterView
     if (this.#known?.image === image && this.#known.version === image.version) return this.#known
-    const { targetName: queue, batchBytesMax } = this.schedule
+    const { targetName: queue, batchBytesMax } = this.queueLog
     this.#known = {
       image,
       version: image.version,
@@ -137,7 +148,7 @@ export class Store {
     return this.#known
   }
 
-  /** Statuses belong to the queue that has the name of the schedule's target. */
+  /** Returns the name of the queue that owns the statuses, which is the name of the queue log's target. */
   get queue(): string {
     return this.#facts.queue
   }
@@ -146,7 +157,7 @@ export class Store {
     return this.#facts.target
   }
 
-  /** The topic whose events become its jobs. */
+  /** Returns the topic whose events become jobs of this queue. */
   get source(): Topic | undefined {
     return this.#facts.source
   }
@@ -163,53 +174,62 @@ export class Store {
     return this.#facts.jobBytesMax
   }
 
-  /** Undefined: below level 20. */
-  get resultBytesMax(): number | undefined {
+  /** Returns the maximum size of a job's result. */
+  get resultBytesMax(): number {
     return this.#facts.resultBytesMax
   }
 
-  /** A full disk does not count here: jobs must finish, and be removed, to free it. */
+  /**
+   * A full disk does not make this false, because jobs must be able to finish and be removed to free space.
+   */
   get isCommitting(): boolean {
-    return this.schedule.isLoaded && this.schedule.isOurs && this.schedule.held.isCommitting
+    return this.queueLog.isLoaded && this.queueLog.isOurs && this.queueLog.hosted.isCommitting
   }
 
-  /** Why no job may begin: its end would take the room that a purge and a compaction need. Null: there is room. */
+  /**
+   * Returns why no job may start, or null if there is enough disk space. On a nearly full disk, storing the
+   * outcome of a job would use up the space that a purge and a compaction need.
+   */
   get diskFault(): string | null {
     const { writeFault } = this.broker
     return writeFault === null || this.broker.hasReserveFor(0) ? null : writeFault
   }
 
-  /** Returns a routine that runs only while this node leads the schedule. A deposed leader would go on sending what its successor has changed. */
-  routine(clock: Clock, work: RoutineWork): Routine {
-    this.#routines.push(new Routine(clock, () => (this.schedule.isOurs ? work() : Promise.resolve())))
-    return this.#routines.at(-1)!
+  /**
+   * Returns a background task that runs only while this node leads the queue log. Otherwise a deposed leader
+   * would keep sending state that its successor has since changed.
+   */
+  task(clock: Clock, work: TaskWork): BackgroundTask {
+    this.#tasks.push(new BackgroundTask(clock, () => (this.queueLog.isOurs ? work() : Promise.resolve())))
+    return this.#tasks.at(-1)!
   }
 
-  stopRoutines(): void {
-    for (const routine of this.#routines) routine.stop()
+  stopTasks(): void {
+    for (const task of this.#tasks) task.stop()
   }
 
   rowOf(kind: Kind, name?: string | number): Row | undefined {
     return this.table.get(hashOf(kind, name))
   }
 
-  /** Null: it was deleted. */
+  /** Returns null if the record has been deleted. */
   recordAt(offset: number): Soon<ReadRecord | null> {
-    return this.schedule.recordAtOnce(offset) ?? this.#read(offset)
+    return this.queueLog.recordAtOnce(offset) ?? this.#read(offset)
   }
 
   async #read(offset: number): Promise<ReadRecord | null> {
-    const { schedule } = this
-    let record = await schedule.recordAt(offset)
-    if (record === null && offset >= schedule.held.highWatermark && (await schedule.committed()))
-      record = await schedule.recordAt(offset)
+    const { queueLog } = this
+    let record = await queueLog.recordAt(offset)
+    if (record === null && offset >= queueLog.hosted.highWatermark && (await queueLog.committed()))
+      record = await queueLog.recordAt(offset)
     if (record === null) throw new NotLeaderOrNotReady()
     return record === 'gone' ? null : record
   }
 
   /**
-   * Undefined: its record was deleted, and now so is the row. One of another `kind` counts as deleted: the header or the snapshot of a
-   * forged backup could pass any record off as the link of a flow.
+   * Parses the value of a row from its record. If the record has been deleted, this deletes the row too and
+   * returns undefined. A record of another `kind` counts as deleted, because a header or a snapshot in a
+   * forged backup could otherwise pass off any record as the link of a flow.
    */
   valueIn<T>(row: Row, record: ReadRecord | null, kind?: Kind): T | undefined {
     if (record?.value != null && (kind === undefined || hasKind(record, kind)))
@@ -226,7 +246,7 @@ export class Store {
     return row && (this.recentAt<Status>(row.offset) ?? this.valueAt<Status>(row))
   }
 
-  /** Null: it was deleted. */
+  /** Returns null if the record has been deleted. */
   dataAt(offset: number): Soon<KeyAndValue | null> {
     return this.recentDataAt(offset) ?? this.recordAt(offset)
   }
@@ -241,7 +261,7 @@ export class Store {
   }
 
   recentDataAt(offset: number): KeyAndValue | undefined {
-    return offset < this.schedule.held.start ? undefined : this.recentAt(offset)
+    return offset < this.queueLog.hosted.start ? undefined : this.recentAt(offset)
   }
 
   remember(offset: number, value: object, length: number): void {
@@ -252,14 +272,16 @@ export class Store {
     this.#parts.recent.setData(this.#owner, offset, data)
   }
 
-  /** For work that is about to read these records one by one. Null: there is nothing to wait for. */
+  /**
+   * Loads records that the caller is about to read one by one. Returns null if there is nothing to wait for.
+   */
   prefetch(offsets: readonly number[]): Promise<unknown> | null {
-    return this.schedule.prefetch(
+    return this.queueLog.prefetch(
       offsets.filter(offset => offset >= 0 && this.recentAt(offset) === undefined),
     )
   }
 
-  /** What is kept for no use would be copied by each collection of garbage. */
+  /** Drops a cache entry that is no longer needed, because each garbage collection would copy it. */
   forgetAt(offset: number | undefined): void {
     if (offset !== undefined) this.#parts.recent.delete(this.#owner, offset)
   }
@@ -269,25 +291,29 @@ export class Store {
     const stored = await this.valueAt<Counters>(this.rowOf('counters'))
     this.#counters ??= countersOfNewLeader(
       stored,
-      `${this.schedule.now.toString(36)}${this.schedule.held.leaderEpoch}`,
+      `${this.queueLog.now.toString(36)}${this.queueLog.hosted.leaderEpoch}`,
     )
     return this.#counters
   }
 
-  /** Of the last transaction that the table has. {@link counters} must have been read. */
+  /**
+   * Returns the last sequence number of the last transaction that was applied to the table. {@link counters}
+   * must have been read before.
+   */
   get lastSequence(): number {
     return this.#counters!.lastTurn
   }
 
   /**
-   * Runs an operation, and appends what it has changed as one batch. Nobody may hear of it before {@link committed}. `joins`: it reads no
-   * list of the table, so it may share the transaction of the work before it.
+   * Runs an operation, and appends its changes as one batch. No client may learn of them before they are
+   * committed, see {@link committed}. Set `joins` if the operation reads no list of the table, which lets it
+   * share the transaction of the work before it.
    */
   write<T>(operation: Operation<Transaction, T>, joins = false): Promise<T> {
     return this.writeMany(transaction => transaction.run(operation), joins)
   }
 
-  /** The same for work that runs several operations, and may wait between them. */
+  /** Works like {@link write}, for work that runs several operations and may wait between them. */
   writeMany<T>(run: (transaction: OpenTransaction) => Soon<T | typeof ALONE>, joins = false): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ run, joins, resolve, reject, result: undefined })
@@ -297,7 +323,7 @@ export class Store {
 
   async #writeAll(): Promise<void> {
     this.#isWriting = true
-    // The calls that one read of a socket has brought are all there by then.
+    // Yield once, so that all calls from the same socket read are queued and can share a transaction.
     await undefined
     while (this.#waiting.length > 0) {
       const works = [this.#waiting.shift()!]
@@ -312,10 +338,13 @@ export class Store {
     this.#isWriting = false
   }
 
-  /** Adds the works that join to the first one. Resolves with whether its commit should overlap with the next transaction. */
+  /**
+   * Runs the first work and any queued works that may join it in one transaction, and adds those to `works`.
+   * Resolves with true if the commit should overlap with the next transaction.
+   */
   async #writeTogether(works: Work[]): Promise<boolean> {
     if (!this.isCommitting) throw new NotLeaderOrNotReady()
-    this.schedule.followStart()
+    this.queueLog.followStart()
     const transaction = new Transaction(this, this.#counters ?? (await this.counters()))
     let isStored = false
     this.overlap.begin()
@@ -341,13 +370,16 @@ export class Store {
       this.#counters = written.counters
       this.keys.expected.written(written)
       this.hooks?.written(written)
-      return this.overlap.appended(written.statuses.size, () => this.schedule.committed())
+      return this.overlap.appended(written.statuses.size, () => this.queueLog.committed())
     } finally {
       transaction.end(isStored)
     }
   }
 
-  /** Does something for each item, in as many transactions as that takes. `done` is left out for one that does not fit into any. */
+  /**
+   * Runs an operation for each item, in as many transactions as needed. An item whose changes do not fit even
+   * into an empty transaction is skipped, and `done` is not called for it.
+   */
   async writeEach<Item, Result>(
     items: readonly Item[],
     operation: (transaction: Transaction, item: Item) => NoPromise<Result>,
@@ -370,37 +402,44 @@ export class Store {
   }
 
   /**
-   * Runs `work`, and resolves with its result once all that it has read or written is committed, and no other leader can have had a later
-   * word. Every response that tells of jobs goes through this, or a client could hear of what a failover takes back.
-   * `isFinal` false: this result promises nothing, and need not wait.
+   * Runs `work`, and resolves with its result once everything that it read or wrote is committed, and no
+   * other leader can have written anything newer. Every response about jobs goes through this, or a client
+   * could see a state that a failover rolls back. If `isFinal` returns false, the result promises nothing to
+   * the client and is returned without waiting.
    */
   async committed<T>(work: () => Soon<T>, isFinal?: (result: T) => boolean): Promise<T> {
-    const { schedule } = this
-    const since = schedule.held.end
+    const { queueLog } = this
+    const since = queueLog.hosted.end
     const working = work()
     const result = working instanceof Promise ? await working : working
     if (isFinal?.(result) === false) return result
     // The commit of a batch that was appended meanwhile proves the leadership too.
-    const isCommitted = await (schedule.held.end === since ? this.#sharedProof() : schedule.committed())
-    if (!isCommitted || !schedule.isOurs) throw new NotLeaderOrNotReady()
+    const isCommitted = await (queueLog.hosted.end === since ? this.#sharedProof() : queueLog.committed())
+    if (!isCommitted || !queueLog.isOurs) throw new NotLeaderOrNotReady()
     return result
   }
 
-  /** For a subscription that has read all. Its last events may have given no job. */
-  async tellIfDrained(): Promise<void> {
+  /**
+   * Emits a withheld `drained` event once the subscription has caught up. This is needed because its last
+   * events may have produced no job whose end would emit it.
+   */
+  async reportIfDrained(): Promise<void> {
     if (!this.owesDrained) return
     this.owesDrained = false
-    await this.write(transaction => transaction.tellIfDrained())
+    await this.write(transaction => transaction.reportIfDrained())
   }
 
-  /** Throws unless this node still leads, and all that it has written is committed. */
+  /** Throws unless this node is still the leader and everything that it has written is committed. */
   proveLeadership(): Promise<void> {
     return this.committed(() => {})
   }
 
-  /** Waits until all that is written is committed. It proves no leadership, so it writes nothing, and a deposed leader may pass it. */
+  /**
+   * Waits until everything written so far is committed. It does not prove leadership, so it writes nothing,
+   * and it may succeed on a deposed leader.
+   */
   async caughtUp(): Promise<void> {
-    if (!(await this.schedule.committed())) throw new NotLeaderOrNotReady()
+    if (!(await this.queueLog.committed())) throw new NotLeaderOrNotReady()
   }
 
   #sharedProof(): Promise<boolean> {
@@ -414,7 +453,7 @@ export class Store {
   }
 
   async #prove(): Promise<boolean> {
-    const { schedule } = this
-    return ((await isStillLeader(this.broker, schedule)) || schedule.appendProof()) && schedule.committed()
+    const { queueLog } = this
+    return ((await isStillLeader(this.broker, queueLog)) || queueLog.appendProof()) && queueLog.committed()
   }
 }

@@ -12,8 +12,8 @@ import {
   hashOf,
   hashOfRow,
   type Kind,
+  parseRowName,
   partRecord,
-  rowNameIn,
   rowNameOf,
   rowRecord,
   rowTombstone,
@@ -33,16 +33,24 @@ import type { Operation } from './reader.ts'
 import { Reader } from './reader.ts'
 import type { Store } from './store.ts'
 
-/** The events of so many transactions are kept. Each takes the key of the one that many before it. */
+/**
+ * The log keeps the job events of this many transactions. Their record keys are reused in a ring, so each new
+ * record replaces the oldest one.
+ */
 export const EVENT_RECORDS = 4_096
 export const EVENTS_MS = 3_600_000
-/** Consumers and copies fetch a megabyte at a time. */
+/** Batches normally stay below this size, because consumers and topic copies fetch one megabyte at a time. */
 const BYTES_USUAL = 900_000
-/** For the counters, and for the keys and headers of the records that come last. */
+/**
+ * These bytes are reserved for the counters, and for the keys and headers of the records that are added last.
+ */
 const RESERVED_BYTES = 2_048
 const ROW_OVERHEAD = RECORD_OVERHEAD + 96
 
-/** `resultAt`: the offset of a result that has its own record. `run`: what its run id is made of, which is shorter than that. */
+/**
+ * A job event as it is stored. `resultAt` is the offset of the job's result, if that has its own record.
+ * `run` holds the parts from which the run id is built, because they are shorter than the run id.
+ */
 export type NewEvent = Omit<JobEvent, 'cursor' | 'at' | 'addedAt'> & {
   readonly resultAt?: number
   readonly run?: readonly [addedAt: number, serial: number]
@@ -55,24 +63,30 @@ export type StoredNote = {
   readonly value: string
   readonly expiresAt: number | null
   readonly sortKey: number | null
-  /** Only in the reservation of an id: when its job was added. */
+  /** The time at which the job was added. Only a note that reserves a job id has it. */
   readonly addedAt?: number
-  /** Only in that of a child, which a retry of its parent may add again. */
+  /**
+   * Only the reservation of a child's id has a run id, because a retry of its parent may add that child
+   * again.
+   */
   readonly runId?: string
 }
 
-/** `base`: the offset of the batch. */
+/** A record, or a function that builds it once the base offset of the batch is known. */
 type Pending = OwnRecord | ((base: number) => OwnRecord)
 
-/** Returns an offset that {@link Transaction.add} has given, or a real one, as it is once the batch lies at `base`. */
+/**
+ * Turns a placeholder from {@link Transaction.add} into the real offset, for a batch that begins at `base`. A
+ * real offset is returned unchanged.
+ */
 export function offsetAt(offset: number, base: number): number {
   return offset < 0 ? base - offset - 1 : offset
 }
 
-/** `json`: its value as it is stored. Null: it is deleted. */
+/** A row to write, or null for a row to delete. `json` is the value in the form in which it is stored. */
 type NewRow = { readonly value: object | string; readonly json: string; readonly placing: Placing } | null
 
-/** What a transaction has done up to one moment. */
+/** Records how far a transaction had got at one moment, so that it can roll back to there. */
 export type Savepoint = {
   readonly records: number
   readonly changes: number
@@ -88,7 +102,10 @@ export type Savepoint = {
   readonly isEmpty: boolean
 }
 
-/** A transaction between its operations. Only those can read, so no read is left without its retry. */
+/**
+ * A transaction as it is seen between its operations. It lacks the methods that read, because only an
+ * operation is run again when a record has to be fetched from disk first.
+ */
 export type OpenTransaction = Omit<
   Transaction,
   'run' | 'recordAt' | 'valueAt' | 'row' | 'text' | 'status' | 'statusAt' | 'record' | 'note' | 'delete'
@@ -96,7 +113,10 @@ export type OpenTransaction = Omit<
   run<T>(operation: Operation<Transaction, T>): Soon<T>
 }
 
-/** A transaction that is appended. `statuses`: those that it has changed; null: removed. */
+/**
+ * Describes a transaction that has been appended. `statuses` holds the statuses that it changed, with null
+ * for each job that it removed.
+ */
 export type Written = {
   readonly now: number
   readonly counters: Counters
@@ -106,25 +126,31 @@ export type Written = {
   readonly newRows: number
 }
 
-/** Changes of jobs that are stored in one batch. It reads its own writes, but the lists of the table show none of them yet. */
+/**
+ * Collects changes to jobs, and stores them in one batch. A transaction reads its own writes, but the sorted
+ * lists of the table do not show them until it is appended.
+ */
 export class Transaction extends Reader {
   readonly now: number
   readonly effects = new Effects()
   counters: Counters
-  /** How many jobs and links it has taken capacity for. */
+  /** Counts the jobs and links for which this transaction has taken capacity. */
   newRows = 0
   readonly #before: Counters
-  /** The records that are found by their offsets, in their order. */
+  /** These records are later looked up by offset, so they are appended in this order. */
   readonly #records: Pending[] = []
   /** Only the last version of a status or of another row is written. */
   readonly #statuses = new Map<string, Status | null>()
   readonly #rows = new Map<RowName, NewRow>()
-  /** Each change of those two, with the entry that it has replaced. */
+  /** The undo log of `#statuses` and `#rows`. It holds each change with the entry that it replaced. */
   readonly #changes: (readonly [Map<string, unknown>, key: string, before: unknown])[] = []
   readonly #events: NewEvent[] = []
   readonly #takenIds: string[] = []
   readonly #listeners: ((isStored: boolean) => void)[] = []
-  /** It has an upper bound for each of the `#estimated` from `#measured` on. Most transactions are far from full, and never need their exact sizes. */
+  /**
+   * The size of the batch so far. The values in `#estimated` from index `#measured` on are counted by an
+   * upper bound, because most transactions are far from full and never need their exact sizes.
+   */
   #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
   readonly #estimated: object[] = []
   #measured = 0
@@ -133,12 +159,12 @@ export class Transaction extends Reader {
 
   constructor(store: Store, counters: Counters) {
     super(store)
-    this.now = store.schedule.now
+    this.now = store.queueLog.now
     this.counters = this.#before = counters
     this.#bytesMax = store.batchBytesMax
   }
 
-  // Its size.
+  // Batch size.
 
   get isEmpty(): boolean {
     return (
@@ -147,12 +173,12 @@ export class Transaction extends Reader {
     )
   }
 
-  /** True: work on many jobs should stop here, and leave the rest to the next transaction. */
+  /** Returns true if work on many jobs should stop here, and leave the rest to the next transaction. */
   get isHalfFull(): boolean {
     return this.#exceeds(Math.min(BYTES_USUAL, this.#bytesMax) / 2)
   }
 
-  /** True: the largest status may not fit any more. */
+  /** Returns true if a status of the largest size might no longer fit. */
   get isNearlyFull(): boolean {
     return !this.isEmpty && this.#exceeds(0.75 * Math.min(BYTES_USUAL, this.#bytesMax))
   }
@@ -173,12 +199,12 @@ export class Transaction extends Reader {
     this.#bytes += jsonBytesAtMost(value)
   }
 
-  /** Counts bytes that will be stored at the end. */
+  /** Reserves space in the batch for bytes that will be stored at the end of the transaction. */
   reserve(bytes: number): void {
     this.#bytes += bytes
   }
 
-  // Taking changes back.
+  // Savepoints and rollback.
 
   savepoint(): Savepoint {
     return {
@@ -213,7 +239,10 @@ export class Transaction extends Reader {
     this.counters = to.counters
   }
 
-  /** Takes back what was done since a savepoint, if the batch would be too large with that. Returns whether it stays. */
+  /**
+   * Rolls back to the savepoint if the changes since then make the batch too large. Returns true if they
+   * stay.
+   */
   keepIfItFits(since: Savepoint): boolean {
     if (!this.#exceeds(since.isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
     this.rollBack(since)
@@ -249,27 +278,30 @@ export class Transaction extends Reader {
     if (direct !== this.counters.direct) this.#newCounters().direct = direct
   }
 
-  /** A savepoint keeps the old ones. This runs several times for each job, and a spread would take far longer. */
+  /**
+   * Copies the counters, because a savepoint may refer to the old object. The fields are listed one by one,
+   * since this runs several times for each job and a spread would take far longer.
+   */
   #newCounters(): { -readonly [Name in keyof Counters]: Counters[Name] } {
     const { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept } = this.counters
     this.counters = { lastTurn, lastId, lastEvents, completed, failed, eras, direct, minutes, kept }
     return this.counters
   }
 
-  /** Returns the moment of one step, which uses up a sequence number. */
+  /** Returns the context for one change of a job's state. Each call uses up a sequence number. */
   nextMoment(): Moment {
     const sequence = this.count('lastTurn')
     return { now: this.now, sequence, run: runOf(this.counters, sequence), rules: this.store.rules }
   }
 
-  /** Returns the serial of a job whose first step comes next. Undefined: a node of an older release may have to read it. */
+  /** Returns the serial number for a new job whose first change of state comes next. */
   get nextSerial(): number {
     return this.counters.lastTurn + 1
   }
 
   // Statuses.
 
-  /** Those that it has changed. Null: it is removed. */
+  /** Returns the statuses that this transaction has changed, with null for each job that it has removed. */
   get latest(): ReadonlyMap<string, Status | null> {
     return this.#statuses
   }
@@ -308,7 +340,10 @@ export class Transaction extends Reader {
     this.#bytes += ROW_OVERHEAD + 3 * id.length
   }
 
-  /** A record that is due by the time of the append stays: its sender counts on its run. */
+  /**
+   * Cancels the delayed record with this id, unless it is due by the time of the append. In that case it
+   * stays, because its sender relies on it to run.
+   */
   cancelDelayedRecord(id: string): void {
     this.#takenIds.push(id)
     this.#bytes += RECORD_OVERHEAD + 16 + 3 * id.length
@@ -316,13 +351,16 @@ export class Transaction extends Reader {
 
   // Other records.
 
-  /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of its value and its headers. */
+  /**
+   * Adds a record, and returns a negative placeholder for its offset, which a status can refer to. `bytes` is
+   * the size of the record's value and headers.
+   */
   add(record: Pending, name: string, bytes: number): number {
     this.#bytes += ROW_OVERHEAD + 3 * name.length + bytes
     return -this.#records.push(record)
   }
 
-  /** The same for the data or the result of a job. */
+  /** Adds the data or the result of a job, and returns a placeholder for its offset. */
   addPart(kind: 'data' | 'result', id: string, content: KeyAndValue): number {
     const { value, headers } = content
     return this.add(partRecord(kind, id, value, headers), id, contentBytes(content))
@@ -350,7 +388,7 @@ export class Transaction extends Reader {
     return this.#rows.has(rowNameOf(kind, name))
   }
 
-  /** An object is stored as JSON, and a text as it is. */
+  /** An object is stored as JSON, and a string is stored as it is. */
   setRow(kind: Kind, name: string | number, value: object | string, placing: Placing): void {
     const json = typeof value === 'string' ? value : JSON.stringify(value)
     this.#setRow(rowNameOf(kind, name), { value, json, placing })
@@ -360,9 +398,9 @@ export class Transaction extends Reader {
     this.#setRow(rowNameOf(kind, name), null)
   }
 
-  /** For a row whose kind and name only its record tells. */
+  /** Deletes a row whose kind and name are known only from the key of its record. */
   deleteRowOf({ key }: KeyAndValue): void {
-    this.#setRow(rowNameIn(key!), null)
+    this.#setRow(parseRowName(key!), null)
   }
 
   #setRow(name: RowName, row: NewRow): void {
@@ -370,7 +408,7 @@ export class Transaction extends Reader {
     this.#bytes += ROW_OVERHEAD + Buffer.byteLength(name) + (row === null ? 0 : Buffer.byteLength(row.json))
   }
 
-  /** Undefined too if it has expired. */
+  /** Returns undefined if the note does not exist or has expired. */
   note(name: string): StoredNote | undefined {
     const note = this.row<StoredNote>('note', name)
     return note !== undefined && (note.expiresAt ?? Number.POSITIVE_INFINITY) > this.now ? note : undefined
@@ -394,16 +432,16 @@ export class Transaction extends Reader {
     return this.#events.push(stored) - 1
   }
 
-  tellIfDrained(): void {
+  reportIfDrained(): void {
     const { store } = this
     if (!isDrained(store, this.#statuses)) return
     store.owesDrained = store.isBehind
     if (!store.isBehind) this.emit({ event: 'drained' })
   }
 
-  // Its end.
+  // Ending the transaction.
 
-  /** `listener` is called when this is appended, or has failed. */
+  /** Calls `listener` when this transaction has been appended or has failed. */
   whenEnded(listener: (isStored: boolean) => void): void {
     this.#listeners.push(listener)
   }
@@ -412,14 +450,14 @@ export class Transaction extends Reader {
     for (const listener of this.#listeners) listener(isStored)
   }
 
-  /** Throws `NotLeaderOrNotReady`, or `IdsChanged`. */
+  /** Appends all changes to the queue log as one batch. Throws `NotLeaderOrNotReady`. */
   append(): Written {
     const { store, now, effects, newRows } = this
     const statuses = this.#statuses
     const hasFinished =
       this.counters.completed + this.counters.failed > this.#before.completed + this.#before.failed
-    if (hasFinished) this.tellIfDrained()
-    const base = store.schedule.held.end
+    if (hasFinished) this.reportIfDrained()
+    const base = store.queueLog.hosted.end
     const events = this.#events.map(one =>
       one.resultAt === undefined ? one : { ...one, resultAt: offsetAt(one.resultAt, base) },
     )
@@ -440,7 +478,7 @@ export class Transaction extends Reader {
       typeof record === 'function' ? record(base) : record,
     )
     for (const id of this.#takenIds)
-      if ((delayedRecordOf(store.schedule, id)?.due ?? 0) > store.schedule.now)
+      if ((delayedRecordOf(store.queueLog, id)?.due ?? 0) > store.queueLog.now)
         records.push(tombstone(Buffer.from(id)))
     const remembered: (readonly [offset: number, value: object, length: number])[] = []
     const newData: number[] = []
@@ -462,14 +500,14 @@ export class Transaction extends Reader {
         placing: placingOfJob(status, Boolean(status.fields?.[NEXT_RUN])),
       }
       write(rowNameOf('status', id), hashOf('status', id), row, true)
-      // No worker asks for the data of a job that runs.
+      // No worker will ask for the data of a job that is already active, so it need not stay cached.
       if (status?.list === 'active') store.forgetAt(status.dataAt)
       else if (status !== null && status.dataAt >= base) newData.push(status.dataAt)
     }
 
-    if (records.length > 0 && !store.schedule.append(records)) throw new NotLeaderOrNotReady()
+    if (records.length > 0 && !store.queueLog.append(records)) throw new NotLeaderOrNotReady()
     assert(
-      store.schedule.held.end === base + records.length,
+      store.queueLog.hosted.end === base + records.length,
       'each record lies at the offset that its status names',
     )
     for (const [offset, value, length] of remembered) store.remember(offset, value, length)
@@ -478,7 +516,7 @@ export class Transaction extends Reader {
   }
 }
 
-/** For a record of {@link Transaction.addPart}, which has bytes and no texts. */
+/** The record must come from {@link Transaction.addPart}, so that it holds buffers and no strings. */
 function dataOf({ value, headers }: OwnRecord): KeyAndValue {
   return { key: null, value, headers } as KeyAndValue
 }
@@ -486,7 +524,7 @@ function dataOf({ value, headers }: OwnRecord): KeyAndValue {
 const READ_SOON: readonly (List | undefined)[] = ['links', 'outbox']
 const TO_RUN: readonly List[] = ['ready', 'prioritized', 'active']
 
-/** True if no job is left to run with these changes. */
+/** Returns true if no job is waiting or active once these changes are applied. */
 function isDrained(store: Store, changed: ReadonlyMap<string, Status | null>): boolean {
   const isToRun = (list: List | undefined): number => Number(list !== undefined && TO_RUN.includes(list))
   let left = TO_RUN.reduce((sum, list) => sum + store.table.count(list), 0)

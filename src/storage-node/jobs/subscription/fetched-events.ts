@@ -25,7 +25,7 @@ type Asked = {
 
 /** `wantsWake`: a leader that has nothing more wakes the subscription when it has. */
 export function fetchEvents(
-  { broker, schedule }: Store,
+  { broker, queueLog }: Store,
   topic: Topic,
   asked: readonly Asked[],
   wantsWake: boolean,
@@ -40,7 +40,7 @@ export function fetchEvents(
     message: messages.fetchEvents,
     requestOf: partitions => ({
       topicId: topic.id,
-      schedule: schedule.held.topicId,
+      schedule: queueLog.hosted.topicId,
       wakes: wantsWake ? brokerId : -1,
       partitions,
     }),

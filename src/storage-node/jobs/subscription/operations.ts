@@ -2,7 +2,7 @@
 
 import { DmqError } from 'dmq-wire/base/errors'
 import type { ReplayBody } from 'dmq-wire/rest/queue-schemas'
-import { PAST_TIMES, pastTimeIn } from '../../../shared/base/past-time.ts'
+import { PAST_TIMES, parsePastTime } from '../../../shared/base/past-time.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
@@ -103,7 +103,7 @@ async function countBetween(
 /** Resolves with the number of offsets that are read again. */
 export async function replay(subscription: Subscription, body: ReplayBody): Promise<number> {
   const { store, cursor, topics } = subscription
-  const { now } = store.schedule
+  const { now } = store.queueLog
   const topic = await cursor.require()
   const firsts = await topics.offsetsAt(topic, 'start')
   const from = (await offsetsOf(subscription, topic, 'from', body.from)).map((one, i) =>
@@ -113,7 +113,7 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
   if (
     typeof body.from === 'string' &&
     typeof body.to === 'string' &&
-    (pastTimeIn(body.from, now) ?? 0) > pastTimeIn(body.to, now)!
+    (parsePastTime(body.from, now) ?? 0) > parsePastTime(body.to, now)!
   )
     throw new DmqError('INVALID_REQUEST', `from is ${body.from}, which is later than to, ${body.to}`)
 
@@ -149,7 +149,7 @@ async function offsetsOf(
       )
     return Array.from(topic.rows, (_, partition) => place[partition] ?? Number.MAX_SAFE_INTEGER)
   }
-  const time = field === 'from' && place === 'earliest' ? 'start' : pastTimeIn(place, store.schedule.now)
+  const time = field === 'from' && place === 'earliest' ? 'start' : parsePastTime(place, store.queueLog.now)
   if (time !== null) return topics.offsetsAt(topic, time)
   throw new DmqError(
     'INVALID_REQUEST',

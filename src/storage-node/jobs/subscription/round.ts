@@ -25,7 +25,7 @@ type Round = Offer & {
   readonly selected: Pick<Origin, 'where' | 'keyBy'>
   /** Null: the event does not match. */
   readonly jobs: ReadonlyMap<Event, EventJob | null>
-  /** The events for whose jobs the node has room. */
+  /** The events for whose jobs the node has space. */
   readonly allowed: ReadonlySet<Event>
   /** Only while the queue takes over from its share group. */
   readonly old: OldRecords | null

@@ -84,7 +84,7 @@ export class StoredCursor {
   }
 
   async #fitted(cursor: Cursor | undefined, topic: Topic, from: string): Promise<Cursor> {
-    const { rules, schedule } = this.#store
+    const { rules, queueLog } = this.#store
     const source = { topicId: topic.id, lineage: lineageOf(topic) }
     const partitions = topic.rows.length
     if (cursor?.from !== from) {
@@ -96,10 +96,10 @@ export class StoredCursor {
           ? await beginTakeOver(this.#store, topic)
           : { next: await this.#offsetsOf(start, topic), takeOver: undefined }
       const gates = start === 'latest' ? [] : rules.isOrdered ? await pastGatesOf(this.#topics, topic) : null
-      return withGates({ ...started(cursor, from, source, next, schedule.now), takeOver }, gates)
+      return withGates({ ...started(cursor, from, source, next, queueLog.now), takeOver }, gates)
     }
     if (cursor.topicId !== topic.id)
-      return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), schedule.now)
+      return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), queueLog.now)
     if (partitions > cursor.next.length)
       return grown(cursor, partitions, rules.isOrdered ? [await this.#endsOfKnown(cursor, topic)] : null)
     if (cursor.lacksGates && rules.isOrdered) return withGates(cursor, await pastGatesOf(this.#topics, topic))

@@ -4,11 +4,11 @@ import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { CommittedCursor, CursorFacts } from '../../../shared/protocol/peers/subscription-messages.ts'
+import { type BackgroundTask, LOOK_MS } from '../log/background-task.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import { LOOK_MS, type Routine } from '../log/routine.ts'
 import { wasSent } from '../migration/records/old-job.ts'
 import { type OldRecords, oldRecordsAt } from '../migration/records/old-records.ts'
-import { readingRoomOf } from '../rules/keys/parking.ts'
+import { readCapacityOf } from '../rules/keys/parking.ts'
 import type { Status } from '../rules/status.ts'
 import { MARKS } from '../rules/table/turn.ts'
 import { carryOut, jobIn } from '../store/changes/steps.ts'
@@ -26,7 +26,7 @@ import type { TopicBarriers } from './topic-barriers.ts'
 import { type Offer, TopicReader } from './topic-reader.ts'
 import type { Event, Topics } from './topics.ts'
 
-/** A reader that has paused goes on when there is room for so many jobs. */
+/** A reader that has paused goes on when there is space for so many jobs. */
 const RESUMES_AT = 200
 /** While it takes over from a share group, a queue parks no keys. So many of its jobs may wait for their keys then. */
 const TAKE_OVER_MAX = 100_000
@@ -49,7 +49,7 @@ export class Subscription {
   readonly cursor: StoredCursor
   readonly parked: ParkedKeys
   readonly #freeCapacity: SubscriptionParts['freeCapacity']
-  readonly #routine: Routine
+  readonly #task: BackgroundTask
   readonly #reader: TopicReader
   readonly #secondReader: SecondReader
   #stop: Pick<CursorFacts, 'stoppedBy' | 'fault'> | 'ready' | null = null
@@ -74,15 +74,15 @@ export class Subscription {
       firstReader: this.#reader,
     })
     this.#freeCapacity = freeCapacity
-    this.#routine = store.routine(store.broker.clock, () => this.#run())
+    this.#task = store.task(store.broker.clock, () => this.#run())
     this.metadataChanged()
   }
 
   /** Resolves when the events that the topic has now are read, or some of them are jobs. */
   async look(): Promise<void> {
     this.#reader.hasMore = true
-    await this.#routine.run()
-    if (this.store.table.count('parked') > 0) await this.#secondReader.routine.run()
+    await this.#task.run()
+    if (this.store.table.count('parked') > 0) await this.#secondReader.task.run()
   }
 
   /** A partition that is new, or has another leader, wakes nobody. */
@@ -99,12 +99,12 @@ export class Subscription {
   written(): void {
     const hasParked = this.store.table.count('parked') > 0
     // The queue may be drained now.
-    if (this.#hadParked && !hasParked) void this.#routine.run()
+    if (this.#hadParked && !hasParked) void this.#task.run()
     this.#hadParked = hasParked
     this.#secondReader.written()
-    if (this.#stop !== 'ready' || this.#room < RESUMES_AT) return
+    if (this.#stop !== 'ready' || this.#space < RESUMES_AT) return
     this.#stop = null
-    void this.#routine.run()
+    void this.#task.run()
   }
 
   /** Undefined: it cannot count its unread events yet. */
@@ -174,14 +174,14 @@ export class Subscription {
     return this.store.table.countMarked('ready', MARKS.takenIn)
   }
 
-  get #room(): number {
+  get #space(): number {
     const { latest } = this.cursor
     const { lanes } = this.store.keys
     // Until the jobs of its share group have their statuses, no list has them.
     if (isBefore(latest, latest.takeOver?.met)) return ROUND.events
     if (lanes === null) return READY_MAX - this.#takenIn
-    const room = readingRoomOf(lanes.rules, lanes.sums, READY_MAX)
-    return latest.takeOver === undefined ? room : Math.min(room, TAKE_OVER_MAX - this.#takenIn)
+    const space = readCapacityOf(lanes.rules, lanes.sums, READY_MAX)
+    return latest.takeOver === undefined ? space : Math.min(space, TAKE_OVER_MAX - this.#takenIn)
   }
 
   async #run(): Promise<number> {
@@ -190,7 +190,7 @@ export class Subscription {
       while (ms === 'again') ms = await this.#round()
       if (ms > 0) return ms
       // Those who wait for this run have their jobs now.
-      void this.#routine.run()
+      void this.#task.run()
       return DONE
     } catch (error) {
       this.#reader.forget()
@@ -204,7 +204,7 @@ export class Subscription {
   async #round(): Promise<number | 'again'> {
     const { store, barriers } = this
     const reader = this.#reader
-    const topic = store.schedule.isOurs ? await this.cursor.follow() : null
+    const topic = store.queueLog.isOurs ? await this.cursor.follow() : null
     if (topic === null) {
       reader.forget()
       store.isBehind = false
@@ -225,7 +225,7 @@ export class Subscription {
     }
 
     const old = await this.#oldRecords(topic)
-    const budget = { events: Math.min(ROUND.events, this.#room), bytes: ROUND.bytes }
+    const budget = { events: Math.min(ROUND.events, this.#space), bytes: ROUND.bytes }
     const offer = await reader.offer(
       topic,
       budget,
@@ -241,7 +241,7 @@ export class Subscription {
     if (added > 0 && hasMore) return 0
     if (isHeldUp) return RETRY_MS
     if (hasMore) return 'again'
-    if (!store.isBehind) await store.tellIfDrained()
+    if (!store.isBehind) await store.reportIfDrained()
     return reader.hasUnwatchedLanes || this.cursor.latest.takeOver ? RETRY_MS : POLL_MS
   }
 
@@ -250,7 +250,7 @@ export class Subscription {
     const { writeFault } = store.broker
     if (writeFault !== null) return { stoppedBy: 'fault', fault: writeFault }
     if (store.table.count('failed') >= DEAD_MAX) return { stoppedBy: 'dead', fault: null }
-    if (this.#room <= 0) return 'ready'
+    if (this.#space <= 0) return 'ready'
     if (!wasFull || barriers.awaited.length > 0) return null
     await this.#freeCapacity(1)
     return store.capacity() > 0 ? null : { stoppedBy: 'full', fault: null }

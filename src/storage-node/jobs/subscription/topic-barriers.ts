@@ -6,7 +6,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { inspectEvents } from '../../../shared/protocol/peers/subscription-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { Routine } from '../log/routine.ts'
+import type { BackgroundTask } from '../log/background-task.ts'
 import type { Position } from '../rules/attempt.ts'
 import {
   awaitedBy,
@@ -33,7 +33,7 @@ const LOOK_MS = 500
 const EMPTY = { first: 0, end: 0 }
 
 export class TopicBarriers {
-  readonly routine: Routine
+  readonly task: BackgroundTask
   /** The partitions for which the first barrier has waited at the last look. */
   awaited: readonly number[] = []
   readonly #store: Store
@@ -48,9 +48,9 @@ export class TopicBarriers {
   constructor(store: Store, cursor: () => Promise<Cursor | null>) {
     this.#store = store
     this.#cursor = cursor
-    this.routine = store.routine(store.broker.clock, () => this.#lift())
+    this.task = store.task(store.broker.clock, () => this.#lift())
     if (this.#rows().length === 0) this.#all = []
-    else this.routine.runWithin(0)
+    else this.task.runWithin(0)
   }
 
   get #isOrdered(): boolean {
@@ -99,7 +99,7 @@ export class TopicBarriers {
         put(transaction, barrier, () => all.push(barrier))
       }
     })
-    if (hadNone || all.length === 1) void this.routine.run()
+    if (hadNone || all.length === 1) void this.task.run()
   }
 
   async #hasRead(): Promise<boolean> {
@@ -128,7 +128,7 @@ export class TopicBarriers {
     return position => (source && all[0] && isOf(source, all[0]) ? turnAt(all, position) : undefined)
   }
 
-  /** Resolves with those of these records that the first barrier waits for, as far as they are taken in without room. */
+  /** Resolves with those of these records that the first barrier waits for, as far as they are taken in without space. */
   async neededAmong<Record extends Position>(records: readonly Record[]): Promise<Record[]> {
     const store = this.#store
     const [first] = await this.#load()
@@ -144,7 +144,7 @@ export class TopicBarriers {
 
   /** Called after each round of the cursor. */
   async tookIn(): Promise<void> {
-    if (this.#all?.length !== 0) await this.routine.run()
+    if (this.#all?.length !== 0) await this.task.run()
   }
 
   async #ask(

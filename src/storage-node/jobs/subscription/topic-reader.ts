@@ -50,7 +50,7 @@ export class TopicReader {
     this.#fetched = []
   }
 
-  /** `isCrowded`: the jobs that wait behind a barrier must leave the room to the events that lift it. */
+  /** `isCrowded`: the jobs that wait behind a barrier must leave the space to the events that lift it. */
   async offer(topic: Topic, budget: Budget, isCrowded: boolean): Promise<Offer> {
     const { store, barriers } = this.#parts
     const cursor = this.#parts.cursor.latest
@@ -86,7 +86,7 @@ export class TopicReader {
     const { events, isAll } = await this.#merged(topic, cursor, lanes, offer.sources, budget)
     const isPast =
       (replay ?? cursor).gates.length === 0 &&
-      store.schedule.now > mergeEnd &&
+      store.queueLog.now > mergeEnd &&
       (isAll || (events[0]?.timestamp ?? 0) > mergeEnd)
     return { ...offer, events, merge: { end: isPast ? mergeEnd : undefined } }
   }
@@ -128,7 +128,7 @@ export class TopicReader {
     isRestricted: boolean,
   ): Promise<void> {
     const cursor = this.#parts.cursor.latest
-    // A response has room for only some partitions, so each gets to be the first.
+    // A response has space for only some partitions, so each gets to be the first.
     const first = (this.#turn >> 1) % Math.max(1, lanes.length)
     const asked = [...lanes.slice(first), ...lanes.slice(0, first)].flatMap(lane => {
       const offset = rangeOf(cursor, lane)?.next

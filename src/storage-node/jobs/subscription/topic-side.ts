@@ -21,11 +21,16 @@ export function serveEvents(broker: Broker, countBytes: (bytes: number) => void)
   broker.peers.serve(messages.inspectEvents, async ({ partitions }) => ({
     partitions: await Array.fromAsync(partitions, async ({ topicId, partition, next }) => {
       const led = broker.led(broker.clusterView.image.topicById(topicId), partition)
-      if ('refused' in led || !led.held.knowsCommitted) return null
-      const { held } = led
-      const bounds = { start: held.start, end: held.lastStableOffset, logEnd: held.end }
+      if ('refused' in led || !led.hosted.knowsCommitted) return null
+      const { hosted } = led
+      const bounds = { start: hosted.start, end: hosted.lastStableOffset, logEnd: hosted.end }
       if (next < 0) return { ...bounds, unread: 0, ageMs: 0, waitsForTransaction: false }
-      const counting = backlogFrom(held, Math.max(held.start, next), bounds.end, broker.expiryClock.epoch())
+      const counting = backlogFrom(
+        hosted,
+        Math.max(hosted.start, next),
+        bounds.end,
+        broker.expiryClock.epoch(),
+      )
       return counting.then(
         backlog => ({ ...bounds, ...backlog }),
         () => null,
@@ -33,68 +38,69 @@ export function serveEvents(broker: Broker, countBytes: (bytes: number) => void)
     }),
   }))
 
-  /** By the id of each schedule that waits, what cancels its wake. */
+  /** By the id of each queue log that waits, what cancels its wake. */
   const waiting = new WeakMap<LocalPartition, Map<string, () => void>>()
 
-  function wakeAtMore(held: LocalPartition, schedule: string, brokerId: number): void {
-    const all = waiting.get(held) ?? new Map<string, () => void>()
-    waiting.set(held, all)
-    all.get(schedule)?.()
+  function wakeAtMore(hosted: LocalPartition, queueLog: string, brokerId: number): void {
+    const all = waiting.get(hosted) ?? new Map<string, () => void>()
+    waiting.set(hosted, all)
+    all.get(queueLog)?.()
     const wake = (): void => {
-      all.delete(schedule)
+      all.delete(queueLog)
       // Not within the commit.
       queueMicrotask(
-        () => void broker.peerClient.ask(brokerId, messages.wakeSubscription, { topicId: schedule }),
+        () => void broker.peerClient.ask(brokerId, messages.wakeSubscription, { topicId: queueLog }),
       )
     }
-    all.set(schedule, held.whenMore(wake))
+    all.set(queueLog, hosted.whenMore(wake))
   }
 
-  broker.peers.serve(messages.fetchEvents, async ({ topicId, schedule, wakes, partitions }) => {
+  broker.peers.serve(messages.fetchEvents, async ({ topicId, schedule: queueLog, wakes, partitions }) => {
     const results: Fetched[] = []
-    let room = BYTES.response
+    let space = BYTES.response
     for (const asked of partitions) {
       const led = broker.led(broker.clusterView.image.topicById(topicId), asked.partition)
       if ('refused' in led) {
         results.push(UNKNOWN)
         continue
       }
-      const fetched = await fetchFrom(led.held, asked, room > 0)
-      const end = led.held.lastStableOffset
+      const fetched = await fetchFrom(led.hosted, asked, space > 0)
+      const end = led.hosted.lastStableOffset
       if (wakes >= 0 && fetched.result === 'read' && fetched.next >= end)
-        wakeAtMore(led.held, schedule, wakes)
+        wakeAtMore(led.hosted, queueLog, wakes)
       results.push({ ...fetched, end })
-      for (const { length } of fetched.batches) room -= length
+      for (const { length } of fetched.batches) space -= length
     }
-    countBytes(BYTES.response - room)
+    countBytes(BYTES.response - space)
     return { partitions: results }
   })
 }
 
-async function fetchFrom(held: LocalPartition, asked: Asked, hasRoom: boolean): Promise<Fetched> {
+async function fetchFrom(hosted: LocalPartition, asked: Asked, hasCapacity: boolean): Promise<Fetched> {
   const { offset, readTo, leaderEpoch, lastEpoch } = asked
   // A deposed leader would take the records of its successor for a cut.
-  const leads = (): boolean => held.isLeader && held.leaderEpoch === leaderEpoch && leaderEpoch >= lastEpoch
-  if (!leads() || !held.knowsCommitted) return UNKNOWN
+  const leads = (): boolean =>
+    hosted.isLeader && hosted.leaderEpoch === leaderEpoch && leaderEpoch >= lastEpoch
+  if (!leads() || !hosted.knowsCommitted) return UNKNOWN
   const at = (result: Fetched['result'], next: number): Fetched => ({
     ...UNKNOWN,
     result,
     next,
-    epoch: (next > held.start ? held.epochAt(next - 1) : null) ?? NO_EPOCH,
+    epoch: (next > hosted.start ? hosted.epochAt(next - 1) : null) ?? NO_EPOCH,
   })
   const commonEnd = Math.min(
-    held.end,
-    (lastEpoch === NO_EPOCH ? null : held.endOfEpoch(lastEpoch)?.end) ?? held.end,
+    hosted.end,
+    (lastEpoch === NO_EPOCH ? null : hosted.endOfEpoch(lastEpoch)?.end) ?? hosted.end,
   )
-  const isOfOlderEpoch = lastEpoch !== NO_EPOCH && held.endOfEpoch(lastEpoch) === null
-  const cutAt = Math.max(held.start, isOfOlderEpoch ? 0 : commonEnd)
+  const isOfOlderEpoch = lastEpoch !== NO_EPOCH && hosted.endOfEpoch(lastEpoch) === null
+  const cutAt = Math.max(hosted.start, isOfOlderEpoch ? 0 : commonEnd)
   if (cutAt < readTo) return at('cut', cutAt)
-  if (offset < held.start) return at('deleted', held.start)
-  const end = held.lastStableOffset
-  if (offset >= end || !hasRoom)
+  if (offset < hosted.start) return at('deleted', hosted.start)
+  const end = hosted.lastStableOffset
+  if (offset >= end || !hasCapacity)
     return { ...at('read', offset), ...(lastEpoch !== NO_EPOCH && { epoch: lastEpoch }) }
 
-  const found = await held
+  const found = await hosted
     .readNow({ offset, bytesMax: BYTES.partition, upTo: 'lastStableOffset' })
     .catch(() => null)
   if (found?.kind !== 'records' || !leads()) return UNKNOWN

@@ -1,4 +1,4 @@
-// What a subscription needs of the rooms that read topics, schemas and groups.
+// What a subscription needs of the modules that read topics, schemas and groups.
 
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'

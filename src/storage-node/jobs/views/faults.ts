@@ -7,7 +7,7 @@ import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 
 type NotServed = 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'
 
-export function scheduleNotServed({ name }: Topic, code: NotServed): DmqError {
+export function queueLogNotServed({ name }: Topic, code: NotServed): DmqError {
   return new DmqError(
     code,
     `${name} has no leader that is ready, or it cannot commit, as with a full disk. Try again; dmq explain says more`,
@@ -25,9 +25,9 @@ export function statusesNotServed(
 }
 
 /** Resolves with the response of the leader of the statuses. Throws if none has come. */
-export async function served<T>(schedule: Topic, asking: Promise<T | Unknown>, code?: NotServed): Promise<T> {
+export async function served<T>(queueLog: Topic, asking: Promise<T | Unknown>, code?: NotServed): Promise<T> {
   const response = await asking
-  if (response === UNKNOWN) throw statusesNotServed(schedule, code)
+  if (response === UNKNOWN) throw statusesNotServed(queueLog, code)
   return response
 }
 

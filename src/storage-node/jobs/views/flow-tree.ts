@@ -1,7 +1,7 @@
 // The tree of a flow, as the leaders of its queues tell it.
 
 import { displayNameOf, isQueueOfBullmq } from 'dmq-wire/base/bullmq-names'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { Child, FlowJob } from 'dmq-wire/rest/flow-schemas'
 import { foundJobOf } from 'dmq-wire/rest/found-job'
 import type { JobStatus } from 'dmq-wire/rest/status-schemas'
@@ -19,7 +19,7 @@ const SHOWN_FIRST = ['failed', 'open', 'ignored', 'completed'] as const
 
 type Node = { job: FlowJob; readonly below: Node[] }
 
-export type TreeRights = {
+export type TreePermissions = {
   readonly seesStatuses: (queue: string) => boolean
   readonly seesContent: (queue: string) => boolean
 }
@@ -29,13 +29,13 @@ export async function flowTreeOf(
   access: JobAccess,
   queue: string,
   job: { readonly id: string } | { readonly runId: string },
-  rights: TreeRights,
+  rights: TreePermissions,
 ): Promise<FlowJob[]> {
   const tree = new FlowWalk(access, rights)
-  const schedule = logOfQueue(access.node.image, queue)
+  const queueLog = logOfQueue(access.node.image, queue)
   const body = 'id' in job ? { ids: [job.id], withNamesakes: true } : { runIds: [job.runId] }
-  const answer = schedule && (await access.jobs.leaders.ask('read', schedule, { body }))
-  if (answer === UNKNOWN) throw statusesNotServed({ name: scheduleNameOf(queue) })
+  const answer = queueLog && (await access.jobs.leaders.ask('read', queueLog, { body }))
+  if (answer === UNKNOWN) throw statusesNotServed({ name: queueLogNameOf(queue) })
   const status = answer?.jobs[0]
   if (status == null) return []
   const root: Node = { job: tree.jobOf(queue, status, 0), below: [] }
@@ -53,26 +53,26 @@ export async function flowTreeOf(
 
 class FlowWalk {
   readonly #access: JobAccess
-  readonly #rights: TreeRights
+  readonly #rights: TreePermissions
   /** The queues that have not answered. Each would take its whole timeout again. */
   readonly #silent = new Set<string>()
   /** Of the jobs that are set aside. */
   readonly #givenIds = new Map<string, string>()
 
-  constructor(access: JobAccess, rights: TreeRights) {
+  constructor(access: JobAccess, rights: TreePermissions) {
     this.#access = access
     this.#rights = rights
   }
 
   async statuses(queue: string, ids: string[]): Promise<(JobStatus | null | Unknown)[]> {
     const { node, jobs } = this.#access
-    const schedule = logOfQueue(node.image, queue)
+    const queueLog = logOfQueue(node.image, queue)
     if (!this.#rights.seesStatuses(queue) || this.#silent.has(queue)) return ids.map(() => UNKNOWN)
-    if (schedule === null) return ids.map(() => null)
+    if (queueLog === null) return ids.map(() => null)
     const all: (JobStatus | null | Unknown)[] = []
     // Large results end a response early.
     while (all.length < ids.length) {
-      const answer = await jobs.leaders.ask('read', schedule, { body: { ids: ids.slice(all.length) } })
+      const answer = await jobs.leaders.ask('read', queueLog, { body: { ids: ids.slice(all.length) } })
       if (answer === UNKNOWN) this.#silent.add(queue)
       all.push(...(answer === UNKNOWN ? ids.slice(all.length).map((): Unknown => UNKNOWN) : answer.jobs))
     }
@@ -111,14 +111,14 @@ class FlowWalk {
 
   async childrenOf(parent: FlowJob, limit: number): Promise<FlowJob[]> {
     const { node, jobs } = this.#access
-    const schedule = logOfQueue(node.image, parent.queue)
+    const queueLog = logOfQueue(node.image, parent.queue)
     const links: Child[] = []
     for (const state of parent.children <= limit ? [undefined] : SHOWN_FIRST) {
       const body = { id: parent.id, limit: limit - links.length, ...(state && { state }) }
       const page =
-        schedule === null || body.limit === 0
+        queueLog === null || body.limit === 0
           ? UNKNOWN
-          : await jobs.leaders.ask('children', schedule, { body })
+          : await jobs.leaders.ask('children', queueLog, { body })
       if (typeof page === 'string') break
       links.push(...page.children)
     }

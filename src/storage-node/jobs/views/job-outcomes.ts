@@ -53,12 +53,12 @@ export async function outcomesOf(
 }
 
 /** Resolves with the names of the last runs of the repeating jobs, by the offsets of their positions. */
-async function recentRuns({ peers }: RecordAccess, schedule: Topic): Promise<Map<number, FindJobQuery>> {
+async function recentRuns({ peers }: RecordAccess, queueLog: Topic): Promise<Map<number, FindJobQuery>> {
   const runs = new Map<number, FindJobQuery>()
   for (let after: number | null = -1; after !== null;) {
     const page: RepeatList = await served(
-      schedule,
-      peers.askSchedule(listRepeats, { topicId: schedule.id, after, limit: REPEATS_AT_ONCE }, found => found),
+      queueLog,
+      peers.askSchedule(listRepeats, { topicId: queueLog.id, after, limit: REPEATS_AT_ONCE }, found => found),
     )
     for (const { name, isBullmq, lastRuns = [] } of page.repeats)
       for (const { offset, dueAt } of lastRuns)

@@ -1,6 +1,6 @@
 import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import { FLOW_HEADER } from 'dmq-wire/rest/status-limits'
-import { LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { DEAD_LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
 import { type Headers, headerText } from '../store/job-id.ts'
 
 /** What the headers of a dead letter say. Letters that were copied from Kafka lack the last four. */
@@ -17,10 +17,10 @@ export type Letter = {
 }
 
 /** Null: the record is no letter of this queue. Anybody who may write to the topic can have written it. */
-export function letterIn(queue: string, headers: Headers): Letter | null {
-  const text = (name: keyof typeof LETTER_HEADERS): string | null =>
-    headerText(headers, LETTER_HEADERS[name]) ?? null
-  const number = (name: keyof typeof LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
+export function parseDeadLetter(queue: string, headers: Headers): Letter | null {
+  const text = (name: keyof typeof DEAD_LETTER_HEADERS): string | null =>
+    headerText(headers, DEAD_LETTER_HEADERS[name]) ?? null
+  const number = (name: keyof typeof DEAD_LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
     /^\d{1,16}$/.test(text(name) ?? '') && Number(text(name)) <= max ? Number(text(name)) : null
   const topic = text('topic')
   const partition = text('partition') === `${NO_PARTITION}` ? NO_PARTITION : number('partition')

@@ -3,7 +3,7 @@ import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import { lineageOf } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { isDeadLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -13,7 +13,7 @@ import { TopicReader } from '../../topics/topic-reader.ts'
 import type { TopicRecord } from '../../topics/topic-record.ts'
 import type { OldLetter, OldLetterPage } from '../migration/old-letters.ts'
 import type { Letter } from './letter.ts'
-import { deathTimeOf, isOfFlow, letterIn } from './letter.ts'
+import { deathTimeOf, isOfFlow, parseDeadLetter } from './letter.ts'
 import type { RecordAccess } from './record-access.ts'
 import { recordAt } from './record-access.ts'
 
@@ -46,7 +46,7 @@ export async function readOldLetters(
     for (const record of chunk) {
       next[record.partition] = record.offset + 1
       const letter = isUnfinished(states[record.partition]!, record.offset)
-        ? letterIn(queue, record.headers)
+        ? parseDeadLetter(queue, record.headers)
         : null
       if (letter === null) continue
       const job = await jobOfLetter(access, record, letter)
@@ -75,7 +75,7 @@ async function jobOfLetter(
     whole && {
       key: whole.key,
       value: whole.value,
-      headers: whole.headers.filter(one => !isLetterHeader(one)),
+      headers: whole.headers.filter(one => !isDeadLetterHeader(one)),
     }
   )
 }

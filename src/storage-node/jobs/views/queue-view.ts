@@ -1,7 +1,7 @@
 // The counts and figures of a queue: what its leader has, and the events behind its cursor.
 
 import { displayNameOf, isQueueOfBullmq } from 'dmq-wire/base/bullmq-names'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { READY_MAX } from 'dmq-wire/rest/job-limits'
 import type { JobSummary } from 'dmq-wire/rest/job-read-schemas'
 import { olderCountsOf } from 'dmq-wire/rest/older-words'
@@ -79,13 +79,13 @@ export async function viewOfQueue(queue: QueueJobs): Promise<QueueView> {
       figures.heldUntil === null && ofStatuses?.direct?.diskFault === undefined
         ? startableOf(rules, phases.available + readable, phases.running, summary?.windowMax)
         : 0,
-    settings: settingsOf(rules, topicName === scheduleNameOf(name), ofStatuses?.deadMs),
+    settings: settingsOf(rules, topicName === queueLogNameOf(name), ofStatuses?.deadMs),
   }
 }
 
 export async function leaderFactsOf({ access: { broker }, name }: QueueJobs): Promise<LeaderFacts> {
   const { image } = broker.clusterView
-  const log = image.topic(scheduleNameOf(name))
+  const log = image.topic(queueLogNameOf(name))
   if (log === undefined || scheduleTargetOf(log) !== name) return { schedule: null, summary: null }
   const asking = broker.peerClient.ask(image.partition(log.rows[0]!).leader, messages.showSchedule, {
     topicId: log.id,
@@ -135,7 +135,7 @@ async function partitionsOf(
   const { peerClient, clusterView, clock } = broker
   const topic = clusterView.image.topic(topicName)
   if (topic === undefined) return []
-  const hasEvents = topicName !== scheduleNameOf(name)
+  const hasEvents = topicName !== queueLogNameOf(name)
   const asked = Array.from(topic.rows, (_, partition) => ({
     topicId: topic.id,
     partition,

@@ -8,9 +8,9 @@ import type { Take, Taken } from 'dmq-wire/rest/take-schemas'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import { headerIn } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { JobTimes } from '../../attempts/job-times.ts'
-import { type HeldSuspects, roomFor, together } from '../../attempts/suspects.ts'
+import { capacityFor, type LockedSuspects, together } from '../../attempts/suspects.ts'
+import { LOOK_MS } from '../log/background-task.ts'
 import { hashOf } from '../log/job-keys.ts'
-import { LOOK_MS } from '../log/routine.ts'
 import type { KeyLanes } from '../rules/keys/key-lanes.ts'
 import type { DispatchState } from '../rules/limits.ts'
 import { type Allowance, afterBegin, allowanceAt, cutToRate, dealt } from '../rules/limits.ts'
@@ -29,7 +29,7 @@ import { viewOf } from '../store/reads/views.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction, Transaction } from '../store/transaction.ts'
 import type { Subscription } from '../subscription/subscription.ts'
-import type { HeldLocks } from './held-locks.ts'
+import type { ActiveLocks } from './active-locks.ts'
 import { KeyAssignment } from './key-assignment.ts'
 import { countRunnable, nextJobs } from './next-jobs.ts'
 import { receiptText, withIdHash } from './receipt.ts'
@@ -54,7 +54,7 @@ export type TakeRequest = {
 
 export type AssignerParts = {
   readonly store: Store
-  readonly locks: HeldLocks
+  readonly locks: ActiveLocks
   readonly subscription: Subscription
   readonly times: () => JobTimes
   /** Returns how many jobs each worker wants that waits at another node. */
@@ -107,9 +107,9 @@ export class Assigner {
   /** `more`: how many more jobs run than the table says. */
   allowance(state: DispatchState, more = 0): Allowance {
     const { store, locks } = this.#parts
-    if (store.diskFault !== null) return { jobs: 0, opensAt: store.schedule.now + LOOK_MS }
+    if (store.diskFault !== null) return { jobs: 0, opensAt: store.queueLog.now + LOOK_MS }
     const running = store.table.count('active') + more + locks.droppedCount
-    return allowanceAt(store.rules, state, running, store.schedule.now)
+    return allowanceAt(store.rules, state, running, store.queueLog.now)
   }
 
   handOut(transaction: OpenTransaction): Soon<void> {
@@ -196,7 +196,7 @@ export class Assigner {
     const assignment = new KeyAssignment(transaction, lanes)
     let passed = 0
     for (const [i, asker] of askers.entries()) {
-      // What one has no room for, as a suspect, is offered to the next.
+      // What one has no space for, as a suspect, is offered to the next.
       const share = Math.min(asker.take.max, shares[i]! + passed)
       if (share === 0) continue
       const jobs = await assignment.jobsFor(share, this.#suspectsOf(transaction, asker.take.worker))
@@ -207,7 +207,7 @@ export class Assigner {
     return true
   }
 
-  #suspectsOf(transaction: OpenTransaction, worker: string): HeldSuspects {
+  #suspectsOf(transaction: OpenTransaction, worker: string): LockedSuspects {
     const { store, locks } = this.#parts
     let suspects = locks.suspectsOf(worker)
     for (const status of transaction.latest.values())
@@ -235,7 +235,7 @@ export class Assigner {
     for (const status of jobs) {
       if (taken.jobs.length === count || bytes >= RESPONSE_BYTES || transaction.isNearlyFull) break
       const limit = suspectLimitOf(status, store.rules)
-      if (limit !== null && roomFor(limit, suspects) === 0) continue
+      if (limit !== null && capacityFor(limit, suspects) === 0) continue
 
       if (!hasReadableSteps(status)) return this.#parts.again(0)
       const steps = status.steps && (await stepsOf(store, status))

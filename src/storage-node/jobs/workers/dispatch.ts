@@ -5,9 +5,9 @@ import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import type { takeJobs } from '../../../shared/protocol/peers/leader-messages.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import type { JobTimes } from '../../attempts/job-times.ts'
-import type { LetterWriter } from '../../delivery/letter-writer.ts'
+import type { DeadLetterWriter } from '../../delivery/letter-writer.ts'
+import { type BackgroundTask, LOOK_MS } from '../log/background-task.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import { LOOK_MS, type Routine } from '../log/routine.ts'
 import { DeadLetterOutbox } from '../outbox/dead-letters.ts'
 import type { DispatchState } from '../rules/limits.ts'
 import { NO_DISPATCH_STATE } from '../rules/limits.ts'
@@ -17,9 +17,9 @@ import type { Store } from '../store/store.ts'
 import type { OpenTransaction, Written } from '../store/transaction.ts'
 import { Subscription, type SubscriptionParts } from '../subscription/subscription.ts'
 import { TopicBarriers } from '../subscription/topic-barriers.ts'
+import { type ActiveLock, ActiveLocks } from './active-locks.ts'
 import { Assigner, type TakeRequest } from './assigner.ts'
 import { Departures } from './departures.ts'
-import { type HeldLock, HeldLocks } from './held-locks.ts'
 import { IdleWorkers } from './idle-workers.ts'
 import { countRunnable } from './next-jobs.ts'
 import type { Receiver } from './receiver.ts'
@@ -33,7 +33,7 @@ type Asked = Pick<TakeRequest, 'take' | 'call' | 'omitsHeaders'>
 
 export type DispatchParts = SubscriptionParts & {
   readonly receiver: () => Receiver
-  readonly letters: LetterWriter
+  readonly letters: DeadLetterWriter
   readonly times: () => JobTimes
 }
 
@@ -45,12 +45,12 @@ export class Dispatch {
   readonly subscription: Subscription
   readonly barriers: TopicBarriers
   readonly letters: DeadLetterOutbox
-  readonly locks: HeldLocks
+  readonly locks: ActiveLocks
   readonly #store: Store
   readonly #parts: DispatchParts
   readonly #assigner: Assigner
-  readonly #expiry: Routine
-  readonly #assigning: Routine
+  readonly #expiry: BackgroundTask
+  readonly #assigning: BackgroundTask
   readonly #idle = new IdleWorkers()
   readonly #departures: Departures
   readonly #remote: RemoteWorkers
@@ -62,11 +62,11 @@ export class Dispatch {
 
     this.#departures = new Departures(broker.clock)
     this.#remote = new RemoteWorkers(store, parts.receiver)
-    this.locks = new HeldLocks(store)
+    this.locks = new ActiveLocks(store)
     this.letters = new DeadLetterOutbox(store, parts.letters)
-    this.#expiry = store.routine(broker.expiryClock, () => this.#expireLocks())
+    this.#expiry = store.task(broker.expiryClock, () => this.#expireLocks())
     if (!this.locks.isLoaded) void this.#expiry.run()
-    this.#assigning = store.routine(broker.expiryClock, () => this.#assignAgain())
+    this.#assigning = store.task(broker.expiryClock, () => this.#assignAgain())
     const barriers = new TopicBarriers(store, () => this.subscription.cursor.withAllGates())
     this.barriers = barriers
     this.subscription = new Subscription(store, barriers, parts)
@@ -144,7 +144,7 @@ export class Dispatch {
     }
   }
 
-  /** False: a worker that waits has to ask anew. Its rights may have changed, this node may be cut off, or a limit may have ended. */
+  /** False: a worker that waits has to ask again. Its rights may have changed, this node may be cut off, or a limit may have ended. */
   #isIdleSince(metadataVersion: number): boolean {
     const { broker, table, isCommitting } = this.#store
     const { image, lacksController } = broker.clusterView
@@ -170,7 +170,7 @@ export class Dispatch {
     { take, call, omitsHeaders = false }: Asked,
     waits: boolean,
   ): { readonly asker: TakeRequest; readonly served: Promise<Taken> } {
-    const taken: Taken = { jobs: [], heldMs: 0, resultBytesMax: this.#store.resultBytesMax ?? 0 }
+    const taken: Taken = { jobs: [], heldMs: 0, resultBytesMax: this.#store.resultBytesMax }
     const { promise, resolve, reject } = Promise.withResolvers<Taken>()
     // Its request may have failed with its transaction, and no longer wait for this.
     promise.catch(() => {})
@@ -215,7 +215,7 @@ export class Dispatch {
     )
   }
 
-  endDropped(isOver: (held: HeldLock) => boolean): void {
+  endDropped(isOver: (held: ActiveLock) => boolean): void {
     if (this.locks.droppedCount > 0 && this.locks.endDropped(isOver)) void this.#assigning.run()
   }
 
@@ -274,13 +274,13 @@ export class Dispatch {
 
   /** Ends the locks that their workers have not renewed. */
   async #expireLocks(): Promise<number> {
-    const { schedule } = this.#store
+    const { queueLog } = this.#store
     const { locks } = this
-    const isOver = ({ until }: HeldLock): boolean => until <= schedule.now
-    locks.cutTo(schedule.now)
+    const isOver = ({ until }: ActiveLock): boolean => until <= queueLog.now
+    locks.cutTo(queueLog.now)
     this.endDropped(isOver)
     await locks.change(isOver, (transaction, status) => carryOut(transaction, status, { type: 'expire' }))
-    const { now } = schedule
+    const { now } = queueLog
     const first = locks.droppedCount > 0 ? LOOK_MS : Number.POSITIVE_INFINITY
     return locks.all.reduce((ms, { until }) => Math.min(ms, LOOK_MS, Math.max(1, until - now)), first)
   }

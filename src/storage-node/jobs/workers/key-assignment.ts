@@ -1,4 +1,4 @@
-import { type HeldSuspects, roomFor, together } from '../../attempts/suspects.ts'
+import { capacityFor, type LockedSuspects, together } from '../../attempts/suspects.ts'
 import { Choice } from '../rules/keys/choice.ts'
 import type { KeyLanes } from '../rules/keys/key-lanes.ts'
 import { suspectLimitOf } from '../rules/lock-steps.ts'
@@ -29,7 +29,7 @@ export class KeyAssignment {
   }
 
   /** Resolves with the next jobs for a worker that holds these suspects. */
-  async jobsFor(count: number, held: HeldSuspects): Promise<Set<Status>> {
+  async jobsFor(count: number, held: LockedSuspects): Promise<Set<Status>> {
     const { store } = this.#transaction
     const choice = this.#choice
     const jobs = new Set<Status>()
@@ -41,7 +41,7 @@ export class KeyAssignment {
       this.isOutdated = this.#lanes.version !== this.#version || store.table.watcher !== this.#lanes
       if (status === undefined || this.isOutdated) break
       const limit = suspectLimitOf(status, store.rules)
-      if (limit !== null && roomFor(limit, suspects) === 0) {
+      if (limit !== null && capacityFor(limit, suspects) === 0) {
         choice.pass()
         continue
       }

@@ -12,7 +12,7 @@ export function countRunnable(table: StatusTable): number {
 
 /**
  * Resolves with the jobs that run next, in their order, among them those that this transaction has added. Suspects do not count among
- * the `wanted`, since a worker may have no room for them.
+ * the `wanted`, since a worker may have no space for them.
  */
 export async function nextJobs(transaction: OpenTransaction, wanted: number): Promise<Status[]> {
   const { store, latest } = transaction

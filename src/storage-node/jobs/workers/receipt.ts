@@ -21,7 +21,7 @@ export function receiptText(
   return `${text}.${checksumOf(group, text)}`
 }
 
-export function receiptIn(group: string, text: string): Receipt {
+export function parseReceipt(group: string, text: string): Receipt {
   const fields = FORM.exec(text)
   if (fields === null || fields[6] !== checksumOf(group, text.slice(0, text.lastIndexOf('.'))))
     throw new DmqError(

@@ -30,10 +30,10 @@ export async function dispatchFactsOf(
   store: Store,
   { locks, letters, idleWorkers }: Dispatch,
 ): Promise<DispatchFacts> {
-  const { rules, table, schedule, diskFault } = store
+  const { rules, table, queueLog, diskFault } = store
   const state = (await store.counters()).direct ?? NO_DISPATCH_STATE
   await locks.loaded()
-  const { now } = schedule
+  const { now } = queueLog
   const running = new Map(idleWorkers.map(name => [name, 0]))
   for (const { worker } of locks.all) running.set(worker, (running.get(worker) ?? 0) + 1)
   const { lanes } = store.keys

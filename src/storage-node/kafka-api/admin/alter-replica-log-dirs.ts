@@ -25,6 +25,6 @@ function errorCodeOf({ broker, disk }: KafkaContext, path: string, topic: string
   if (path !== disk.folder) return KAFKA_ERRORS.LOG_DIR_NOT_FOUND
   const known = broker.clusterView.image.topic(topic)
   if (known?.rows[partition] === undefined) return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
-  const held = broker.held(known.id, partition)
-  return held === undefined ? KAFKA_ERRORS.REPLICA_NOT_AVAILABLE : KAFKA_ERRORS.NONE
+  const hosted = broker.hosted(known.id, partition)
+  return hosted === undefined ? KAFKA_ERRORS.REPLICA_NOT_AVAILABLE : KAFKA_ERRORS.NONE
 }

@@ -1,7 +1,7 @@
 import { describeCluster } from '../../../shared/protocol/kafka/apis/describe-cluster.ts'
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { handler } from '../handler.ts'
-import { NO_RIGHT } from '../rights.ts'
+import { NO_PERMISSION } from '../rights.ts'
 import { DONE, type Outcome, refusal } from './controller-change.ts'
 import { brokersOf, clusterOperations } from './metadata.ts'
 
@@ -10,7 +10,7 @@ const CONTROLLERS = 2
 
 export const handleDescribeCluster = handler(
   describeCluster,
-  NO_RIGHT,
+  NO_PERMISSION,
   (
     { broker: { clusterView } },
     { endpointType, includeClusterAuthorizedOperations },

@@ -73,7 +73,7 @@ function found(
       return failed(missingTopicCode(resourceName), `there is no topic ${resourceName}`)
     }
     case RESOURCE.broker:
-      // Earlier versions have no room for so long a value.
+      // Earlier versions have no space for so long a value.
       if (resourceName === '' && version >= 4 && configurationKeys?.join() === BACKUP_FACTS)
         return { ...DONE, configs: [backupFacts(context)] }
       if (resourceName === '') return { ...DONE, configs: configsOfAll(image) }

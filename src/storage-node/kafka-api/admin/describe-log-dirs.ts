@@ -10,16 +10,16 @@ export const handleDescribeLogDirs = handler(
   ({ broker, disk }, request) => {
     const { image } = broker.clusterView
     const wanted = request.topics && new Map(request.topics.map(each => [each.topic, each.partitions]))
-    const named = [...broker.replicas].flatMap(held => {
-      const name = image.topicById(held.topicId)?.name
-      const isWanted = name !== undefined && (wanted === null || wanted.get(name)?.includes(held.id))
-      return isWanted ? [{ name, held }] : []
+    const named = [...broker.replicas].flatMap(hosted => {
+      const name = image.topicById(hosted.topicId)?.name
+      const isWanted = name !== undefined && (wanted === null || wanted.get(name)?.includes(hosted.id))
+      return isWanted ? [{ name, hosted }] : []
     })
     const topics = Array.from(
       Map.groupBy(named, ({ name }) => name),
       ([name, some]) => ({
         name,
-        partitions: some.map(({ held }) => partitionOf(held)),
+        partitions: some.map(({ hosted }) => partitionOf(hosted)),
       }),
     )
 

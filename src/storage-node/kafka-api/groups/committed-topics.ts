@@ -1,4 +1,4 @@
-import type { Need } from 'dmq-wire/security/acl'
+import type { Permission } from 'dmq-wire/security/acl'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
@@ -14,7 +14,7 @@ import { refuseRepeatedPartitions } from '../repeats.ts'
 import {
   type Guard,
   guardItems,
-  type ItemRights,
+  type ItemPermissions,
   lacking,
   onNamedTopic,
   refused,
@@ -91,7 +91,7 @@ function faultOf(broker: Broker, named: NamedTopic, { partitionIndex, committedM
     : KAFKA_ERRORS.NONE
 }
 
-const READS_EACH_TOPIC: ItemRights<typeof offsetCommit> = {
+const READS_EACH_TOPIC: ItemPermissions<typeof offsetCommit> = {
   each: 'topics',
   need: (topic, { image }) => onNamedTopic('READ', image, topic),
   answeredIn: 'topics',
@@ -100,9 +100,9 @@ const READS_EACH_TOPIC: ItemRights<typeof offsetCommit> = {
 
 /** A commit needs these rights as a whole, and READ on each topic. Both APIs list their topics alike. */
 export function commitGuard<A extends typeof offsetCommit | typeof txnOffsetCommit>(
-  needs: (request: RequestOf<A>) => readonly Need[],
+  needs: (request: RequestOf<A>) => readonly Permission[],
 ): Guard<A> {
-  const items = READS_EACH_TOPIC as unknown as ItemRights<A>
+  const items = READS_EACH_TOPIC as unknown as ItemPermissions<A>
   return (request, guarding) => {
     const refusal = lacking(guarding.access, needs(request))
     if (refusal !== null) return refused(request, guarding, refusal)

@@ -1,4 +1,4 @@
-import { type Need, onGroup, onTransaction } from 'dmq-wire/security/acl'
+import { onGroup, onTransaction, type Permission } from 'dmq-wire/security/acl'
 import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { findCoordinator, GROUP, TRANSACTION } from '../../../shared/protocol/kafka/apis/find-coordinator.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -19,7 +19,7 @@ type Coordinators = {
 const guard: Guard<typeof findCoordinator> = (request, guarding) => {
   const { keyType } = request
   if (keyType !== GROUP && keyType !== TRANSACTION) return guarding.handle(request)
-  const need = (key: string): Need => (keyType === GROUP ? onGroup : onTransaction)('DESCRIBE', key)
+  const need = (key: string): Permission => (keyType === GROUP ? onGroup : onTransaction)('DESCRIBE', key)
   if (guarding.version < KEYS_IN_LISTS_FROM) return guardWhole(request, guarding, [need(request.key)])
   return guardItems(request, skippingEmpty(guarding, 'coordinatorKeys'), {
     each: 'coordinatorKeys',

@@ -14,7 +14,7 @@ import { beginExchange } from './mechanisms.ts'
 
 /** A client may log in again no sooner than this, as with Kafka. */
 const AGAIN_MS = 1_000
-/** The one text for every cause: a stranger is not to learn which users there are. */
+/** The one text for every cause: an unauthenticated client is not to learn which users there are. */
 const FAILED = 'Authentication failed: the credentials are wrong. The log of the broker has the cause'
 const NO_BYTES = Buffer.alloc(0)
 
@@ -69,7 +69,7 @@ export class Login {
     return (peer && this.#parts.security.byCertificate(this.#origin, peer)) ?? anonymousAt(this.#origin)
   }
 
-  get isStranger(): boolean {
+  get isUnauthenticated(): boolean {
     return this.#access === null || this.#parts.security.lackOf(this.#access.caller) !== null
   }
 

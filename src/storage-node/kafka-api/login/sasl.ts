@@ -2,15 +2,19 @@ import type { Response } from '../../../shared/io/request-client.ts'
 import { saslAuthenticate, saslHandshake } from '../../../shared/protocol/kafka/apis/sasl.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { CLOSE, handler } from '../handler.ts'
-import { NO_RIGHT } from '../rights.ts'
+import { NO_PERMISSION } from '../rights.ts'
 import type { Login } from './login.ts'
 
-export const handleSaslHandshake = handler(saslHandshake, NO_RIGHT, (_, { mechanism }, { login, version }) =>
-  login.handshake(mechanism, version),
+export const handleSaslHandshake = handler(
+  saslHandshake,
+  NO_PERMISSION,
+  (_, { mechanism }, { login, version }) => login.handshake(mechanism, version),
 )
 
-export const handleSaslAuthenticate = handler(saslAuthenticate, NO_RIGHT, (_, { authBytes }, { login }) =>
-  login.authenticate(authBytes),
+export const handleSaslAuthenticate = handler(
+  saslAuthenticate,
+  NO_PERMISSION,
+  (_, { authBytes }, { login }) => login.authenticate(authBytes),
 )
 
 /** Answers a message that comes bare, after version 0 of the handshake. The only way to tell of a failure is to close. */

@@ -36,7 +36,7 @@ const MISNUMBERED: BatchFault = {
   message: 'the offset deltas of the compressed records are wrong; expected 0, 1, 2 and so on',
 }
 
-/** Judges a batch, and gives it its times and its topic's codec. Returns a promise only if it is large, or has to be written anew. */
+/** Judges a batch, and gives it its times and its topic's codec. Returns a promise only if it is large, or has to be written again. */
 export function admitBatch(
   given: Buffer | null,
   admission: Admission,
@@ -57,7 +57,7 @@ export function admitBatch(
     if (check.fault !== null) return check.fault
     if (check.isNumbered && codec === codecOf(records)) return stamped(records, limits, check.maxTimestamp)
   } else if (!largeBatches.isFree) {
-    // It begins anew when its turn comes, so that a crowd which waits holds no memory of codecs.
+    // It begins again when its turn comes, so that a crowd which waits holds no memory of codecs.
     check.scan.close()
     check = new RecordCheck(records, header, limits)
   }

@@ -62,20 +62,20 @@ async function deleted(
   const failed = (errorCode: number) => ({ partitionIndex, lowWatermark: -1, errorCode })
   const led = broker.led(broker.clusterView.image.topic(name), partitionIndex)
   if ('refused' in led) return failed(codeOf(led))
-  const { topic, held } = led
+  const { topic, hosted } = led
   if (INTERNAL_TOPICS.has(name)) return failed(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
   if (!isDeleting(broker.clusterView.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
 
-  const from = offset === ALL_COMMITTED ? held.highWatermark : offset
-  if (from < 0 || from > held.highWatermark) return failed(KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
-  if (from > held.start) {
-    ranges.push({ partition: partitionIndex, from: held.start, to: from })
-    await held.deleteBefore(from)
+  const from = offset === ALL_COMMITTED ? hosted.highWatermark : offset
+  if (from < 0 || from > hosted.highWatermark) return failed(KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
+  if (from > hosted.start) {
+    ranges.push({ partition: partitionIndex, from: hosted.start, to: from })
+    await hosted.deleteBefore(from)
   }
 
-  const everywhere = new Promise<boolean>(done => held.whenDeleted(from, done))
+  const everywhere = new Promise<boolean>(done => hosted.whenDeleted(from, done))
   const isDone = await within<boolean | null>(everywhere, timeoutMs, broker.clock, null)
   if (isDone === null) return failed(KAFKA_ERRORS.REQUEST_TIMED_OUT)
   if (!isDone) return failed(KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER)
-  return { partitionIndex, lowWatermark: held.start, errorCode: KAFKA_ERRORS.NONE }
+  return { partitionIndex, lowWatermark: hosted.start, errorCode: KAFKA_ERRORS.NONE }
 }

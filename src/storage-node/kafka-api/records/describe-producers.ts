@@ -30,13 +30,13 @@ export const handleDescribeProducers = handler(
 /** Returns the producers of a partition. Any replica knows them, not only the leader. */
 function producersOf(broker: Broker, topic: string, partitionIndex: number) {
   const known = broker.clusterView.image.topic(topic)
-  const held = known && broker.held(known.id, partitionIndex)
+  const hosted = known && broker.hosted(known.id, partitionIndex)
   const missing =
     known?.rows[partitionIndex] === undefined ? missingTopicCode(topic) : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
   return {
     partitionIndex,
-    errorCode: held === undefined ? missing : KAFKA_ERRORS.NONE,
+    errorCode: hosted === undefined ? missing : KAFKA_ERRORS.NONE,
     errorMessage: null,
-    activeProducers: held === undefined ? [] : held.activeProducers(),
+    activeProducers: hosted === undefined ? [] : hosted.activeProducers(),
   }
 }

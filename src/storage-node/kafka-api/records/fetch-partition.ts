@@ -65,11 +65,11 @@ export async function fetchOne(
   // Only the leader can say that an offset is wrong. A consumer that heard it here would skip records, or read them twice.
   const isDoubtful =
     found.answer.errorCode !== KAFKA_ERRORS.NONE || found.answer.divergingEpoch.endOffset >= 0
-  return isDoubtful && !led.held.isLeader ? failed(wanted, KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER) : found
+  return isDoubtful && !led.hosted.isLeader ? failed(wanted, KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER) : found
 }
 
-function emptyAnswer({ held }: Led, isolationLevel: number): Fetched {
-  const { highWatermark, lastStableOffset, start: logStartOffset } = held
+function emptyAnswer({ hosted }: Led, isolationLevel: number): Fetched {
+  const { highWatermark, lastStableOffset, start: logStartOffset } = hosted
   const abortedTransactions = isolationLevel === READ_COMMITTED ? [] : null
   return {
     ...fetched,
@@ -77,12 +77,12 @@ function emptyAnswer({ held }: Led, isolationLevel: number): Fetched {
     lastStableOffset,
     logStartOffset,
     abortedTransactions,
-    partitionIndex: held.id,
+    partitionIndex: hosted.id,
   }
 }
 
 async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance: Allowance): Promise<Found> {
-  const { held } = led
+  const { hosted } = led
   const { fetchOffset: offset, lastFetchedEpoch } = wanted
   const empty = emptyAnswer(led, isolationLevel)
   const { highWatermark, lastStableOffset, logStartOffset } = empty
@@ -92,7 +92,8 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
 
   if (lastFetchedEpoch > led.partition.leaderEpoch)
     return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, state)
-  const diverging = lastFetchedEpoch < 0 || offset < logStartOffset ? null : held.endOfEpoch(lastFetchedEpoch)
+  const diverging =
+    lastFetchedEpoch < 0 || offset < logStartOffset ? null : hosted.endOfEpoch(lastFetchedEpoch)
   if (diverging !== null && (diverging.epoch < lastFetchedEpoch || diverging.end < offset)) {
     const divergingEpoch = { epoch: diverging.epoch, endOffset: diverging.end }
     return { ...nothing, answer: { ...empty, divergingEpoch }, isUrgent: true }
@@ -101,10 +102,10 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
   const { isFirst, lending, takesFiles } = allowance
   const upTo = readLimitOf(isolationLevel)
   const bytesMax = Math.max(0, Math.min(wanted.partitionMaxBytes, allowance.bytesMax))
-  if (bytesMax === 0 && !isFirst && offset >= logStartOffset && offset <= held.end) return nothing
+  if (bytesMax === 0 && !isFirst && offset >= logStartOffset && offset <= hosted.end) return nothing
 
-  if (offset === held.offsetOf(upTo) && offset >= logStartOffset) return nothing
-  const found = await held
+  if (offset === hosted.offsetOf(upTo) && offset >= logStartOffset) return nothing
+  const found = await hosted
     .readNow({ offset, bytesMax, upTo, lending, takesFiles })
     .catch((error: unknown) => {
       if (isFirst || !(error instanceof LargeBatch)) throw error
@@ -112,8 +113,8 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
     })
   if (found.kind === 'later') return { ...nothing, loaded: found.loaded }
   if (found.kind === 'outOfRange') {
-    held.noteMissedRead(offset)
-    return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: held.start })
+    hosted.noteMissedRead(offset)
+    return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: hosted.start })
   }
   if (isUnreadable(found)) return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
 
@@ -128,7 +129,7 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
     abortedTransactions: isStable ? abortedList(found.aborted) : null,
   }
   // The bucket gives one chunk at a time, so a wait for `fetch.min.bytes` would bring no more.
-  return { answer, bytes, isUrgent: bytes > 0 && offset < held.localStart, led }
+  return { answer, bytes, isUrgent: bytes > 0 && offset < hosted.localStart, led }
 }
 
 export function failed({ partition }: Wanted, errorCode: number, state: Partial<Fetched> = {}): Found {

@@ -88,11 +88,11 @@ export class FetchSession {
       const { led, answer } = found
       if (led === undefined || this.#isClosed || !this.#due.has(followed)) continue
       followed.stop?.()
-      followed.stop = led.held.whenMore(followed.wake)
+      followed.stop = led.hosted.whenMore(followed.wake)
       void found.loaded?.then(() => this.#loaded(followed))
       // Records may have come while other partitions were read. Nothing tells of those.
-      const hasResigned = led.partition.leader === brokerId && !led.held.isLeader
-      this.#hasNews ||= hasResigned || led.held.highWatermark > answer.highWatermark
+      const hasResigned = led.partition.leader === brokerId && !led.hosted.isLeader
+      this.#hasNews ||= hasResigned || led.hosted.highWatermark > answer.highWatermark
     }
   }
 
@@ -108,7 +108,7 @@ export class FetchSession {
       const { told, wanted } = followed
       const { highWatermark, logStartOffset } = answer
       followed.told = { highWatermark, logStartOffset }
-      const isIdle = !isUrgent && followed.stop !== null && wanted.fetchOffset >= led!.held.highWatermark
+      const isIdle = !isUrgent && followed.stop !== null && wanted.fetchOffset >= led!.hosted.highWatermark
       // One that has got records goes last, so that all get their turn when answers are full.
       if ((isIdle || bytes > 0) && this.#due.delete(followed) && !isIdle) this.#due.add(followed)
       return (

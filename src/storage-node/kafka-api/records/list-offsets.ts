@@ -84,14 +84,14 @@ async function offsetOf(broker: Broker, name: string, wanted: Wanted, asked: Ask
     return failed(KAFKA_ERRORS.UNSUPPORTED_VERSION)
   if ('refused' in led) return failed(codeOf(led))
 
-  const { knowsCommitted } = led.held
+  const { knowsCommitted } = led.hosted
   const answer = await find(led, timestamp, asked)
   if (answer === null) return failed(KAFKA_ERRORS.KAFKA_STORAGE_ERROR)
 
   const { offset, timestamp: at } = answer
   // Consumers may have seen more than this leader knows to be committed yet (KIP-207).
   if (!knowsCommitted && (timestamp === LATEST || offset < 0)) return failed(notAvailable(version))
-  const leaderEpoch = offset < 0 ? -1 : (led.held.epochAt(offset) ?? led.partition.leaderEpoch)
+  const leaderEpoch = offset < 0 ? -1 : (led.hosted.epochAt(offset) ?? led.partition.leaderEpoch)
   return { partitionIndex, errorCode: KAFKA_ERRORS.NONE, offset, timestamp: at, leaderEpoch }
 }
 
@@ -102,22 +102,24 @@ function notAvailable(version: number): number {
 
 /** Null: the records cannot be read. */
 async function find(
-  { held }: Led,
+  { hosted }: Led,
   timestamp: number,
   { isolationLevel, searcher, unavailable }: Asked,
 ): Promise<Found | null> {
   const upTo = readLimitOf(isolationLevel)
-  if (timestamp === LATEST) return { ...NOTHING, offset: held.offsetOf(upTo) }
-  if (timestamp === EARLIEST) return { ...NOTHING, offset: held.start }
-  if (timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.localStart }
-  const tieredEnd = held.tierRow?.end
+  if (timestamp === LATEST) return { ...NOTHING, offset: hosted.offsetOf(upTo) }
+  if (timestamp === EARLIEST) return { ...NOTHING, offset: hosted.start }
+  if (timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: hosted.localStart }
+  const tieredEnd = hosted.tierRow?.end
   if (timestamp === LATEST_TIERED) return { ...NOTHING, offset: (tieredEnd ?? 0) - 1 }
   if (timestamp === EARLIEST_PENDING_UPLOAD) {
-    const offset = Math.max(tieredEnd ?? 0, held.start)
-    return held.uploadLagBytes === null || offset >= held.offsetOf(upTo) ? NOTHING : { ...NOTHING, offset }
+    const offset = Math.max(tieredEnd ?? 0, hosted.start)
+    return hosted.uploadLagBytes === null || offset >= hosted.offsetOf(upTo)
+      ? NOTHING
+      : { ...NOTHING, offset }
   }
 
-  const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo, searcher)
+  const found = await hosted.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo, searcher)
   if (isBucketOutage(found)) unavailable()
   if (isUnreadable(found)) return null
   return found.kind === 'found' ? found : NOTHING

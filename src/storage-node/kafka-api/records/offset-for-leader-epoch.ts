@@ -24,7 +24,7 @@ export const handleOffsetForLeaderEpoch = handler(offsetForLeaderEpoch, guard, (
       const isKnown = leaderEpoch >= 0 && leaderEpoch <= led.partition.leaderEpoch
       // In a log without records, every epoch ends where the log does.
       const found = isKnown
-        ? (led.held.endOfEpoch(leaderEpoch) ?? { epoch: leaderEpoch, end: led.held.end })
+        ? (led.hosted.endOfEpoch(leaderEpoch) ?? { epoch: leaderEpoch, end: led.hosted.end })
         : null
       return {
         partition,

@@ -25,12 +25,12 @@ export class Outcomes {
    * Must be called in the turn in which the batch is appended. Later this node may follow another leader, and reach
    * `behind`, the offset after the batch, with the records of that one.
    */
-  of(held: LocalPartition, behind: number): Outcome {
+  of(hosted: LocalPartition, behind: number): Outcome {
     if (this.#acks === 0) return { errorCode: KAFKA_ERRORS.NONE }
     const outcome: Outcome = { errorCode: KAFKA_ERRORS.REQUEST_TIMED_OUT }
     const done = this.#opened(outcome)
-    if (this.#acks === ALL) held.whenCommitted(behind, done)
-    else held.whenSynced(behind, done)
+    if (this.#acks === ALL) hosted.whenCommitted(behind, done)
+    else hosted.whenSynced(behind, done)
     return outcome
   }
 

@@ -29,7 +29,7 @@ import { RECORD_OVERHEAD } from '../../jobs/log/batch-rules.ts'
 import { idHash } from '../../jobs/log/id-hash.ts'
 import { isRepeatKey } from '../../jobs/log/own-records.ts'
 import { isBatchKey } from '../../jobs/log/pending-batches.ts'
-import type { Entry } from '../../jobs/log/schedule-leader.ts'
+import type { Entry } from '../../jobs/log/queue-log-leader.ts'
 import { giveUpIds } from '../../jobs/store/changes/scheduled-ids.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
@@ -70,9 +70,9 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
     if (headerIn(record, SCHEDULE_HEADERS.state) !== null)
       return invalid(`only the scheduler writes the header ${SCHEDULE_HEADERS.state}; leave it out`)
     const due = dueOf(record, now)
-    if (typeof due === 'string') return invalid(due)
+    if (!due.ok) return invalid(due.error)
     const bytes = BATCH_HEADER_BYTES + RECORD_OVERHEAD + contentBytes(deliveredForm(record))
-    if (bytes <= bytesMax) return due
+    if (bytes <= bytesMax) return due.value
     const message = `the job would have ${bytes} bytes in ${name}, whose max.message.bytes is ${bytesMax}`
     return { errorCode: KAFKA_ERRORS.MESSAGE_TOO_LARGE, message }
   }
@@ -87,7 +87,7 @@ const IS_LOADING: BatchFault = {
 export async function withJobs(
   admitting: Admitted | BatchFault | Promise<Admitted | BatchFault>,
   judge: JobJudge,
-  held: LocalPartition,
+  hosted: LocalPartition,
   { broker, schedules }: Pick<KafkaContext, 'broker' | 'schedules'>,
 ): Promise<Admitted | BatchFault> {
   const admitted = await admitting
@@ -96,9 +96,9 @@ export async function withJobs(
   if (isTransactional(records)) return invalid('a schedule takes no transactions; write its jobs without one')
   if (header.count > BATCH_JOBS_MAX)
     return tooLarge(`the batch has ${header.count} jobs; a schedule takes ${BATCH_JOBS_MAX} in one`)
-  const led = await schedules.loaded(held)
+  const led = await schedules.loaded(hosted)
   if (led === null) return IS_LOADING
-  const { schedule } = led
+  const { queueLog } = led
   const batch = await decompressed(records).catch(messageOf)
   if (typeof batch === 'string') return tooLarge(`the jobs of the batch cannot be read: ${batch}`)
 
@@ -126,26 +126,26 @@ export async function withJobs(
     return { errorCode: faults[0]!.errorCode, message: faults[0]!.message, recordErrors }
   }
 
-  const isNew = ({ id, due }: Entry): boolean => due !== null && schedule.find(id) === undefined
+  const isNew = ({ id, due }: Entry): boolean => due !== null && queueLog.find(id) === undefined
   // A cancel must reach the jobs of the queue too.
-  if (schedule.statuses.table.size > 0 && (await led.migrated()) === null) {
+  if (queueLog.statuses.table.size > 0 && (await led.migrated()) === null) {
     const { image } = broker.clusterView
-    const { targetName } = schedule
+    const { targetName } = queueLog
     if (hasSubscription(image, targetName) || awaitsMigration(image, targetName))
       return {
         errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
         message: whyNoQueue(image, targetName)?.message ?? `the queue ${targetName} is being migrated`,
       }
   }
-  const newIds = entries.length > schedules.capacityOf(schedule) ? entries.filter(isNew).length : 0
-  if (newIds > 0) await schedules.freeCapacity(schedule, newIds)
-  if (newIds > schedules.capacityOf(schedule))
+  const newIds = entries.length > schedules.capacityOf(queueLog) ? entries.filter(isNew).length : 0
+  if (newIds > 0) await schedules.freeCapacity(queueLog, newIds)
+  if (newIds > schedules.capacityOf(queueLog))
     return {
       errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
       message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,
     }
   const onAppend = (baseOffset: number): Promise<boolean> | null => {
-    schedule.appended(baseOffset, entries)
+    queueLog.appended(baseOffset, entries)
     // Not earlier: a batch that is refused replaces nothing, and a job that is added until now must not be missed.
     const store = led.queue?.store
     return store === undefined ? null : giveUpIds(store, idsIn(batch), baseOffset)

@@ -111,7 +111,7 @@ export function judge(
   const admitted = admitBatch(records, { limits, config, turn: request.turn, clock: broker.clock })
   const validated = validatesSchemas ? withKnownSchemas(admitted, topic, registry, broker.clock) : admitted
   const jobJudge = jobJudgeOf(image, topic, brokerId)
-  return jobJudge === null ? validated : withJobs(validated, jobJudge, led.held, { broker, schedules })
+  return jobJudge === null ? validated : withJobs(validated, jobJudge, led.hosted, { broker, schedules })
 }
 
 /** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */
@@ -130,7 +130,7 @@ export function append(
     if ('refused' in led) return refused({ index }, { errorCode: codeOf(led) })
     const earlier = refusedBatches.faultBefore(named, index, header)
     const followsRefused = earlier !== null
-    const result = led.held.appendAsLeader(records, {
+    const result = led.hosted.appendAsLeader(records, {
       header,
       needsMinIsr,
       needsVerification,
@@ -139,14 +139,14 @@ export function append(
     if (result.kind === 'appended') {
       const sequel = batch.onAppend?.(result.baseOffset)
       // A schedule that has begun since the batch was judged has not seen it, and reads its log again.
-      if (scheduleTargetOf(led.topic) !== null) schedules.of(led.held)
+      if (scheduleTargetOf(led.topic) !== null) schedules.of(led.hosted)
       // A repeat is answered on the same condition as the first one.
       const { outcomes } = request
       return written(
-        led.held,
+        led.hosted,
         result,
         batch,
-        sequel ? outcomes.after(sequel) : outcomes.of(led.held, result.endOffset),
+        sequel ? outcomes.after(sequel) : outcomes.of(led.hosted, result.endOffset),
       )
     }
     if (result.kind === 'mayLeaveGap') return refused({ index }, earlier!)
@@ -169,17 +169,17 @@ export function append(
  * If it became leader, the other replicas would cut their logs to its empty one.
  */
 function written(
-  held: LocalPartition,
+  hosted: LocalPartition,
   result: Extract<AppendResult, { kind: 'appended' }>,
   { logAppendTimeMs }: Admitted,
   outcome: Outcome,
 ): Taken {
   const answer = {
-    index: held.id,
+    index: hosted.id,
     errorCode: KAFKA_ERRORS.NONE,
     baseOffset: result.baseOffset,
     logAppendTimeMs,
-    logStartOffset: held.start,
+    logStartOffset: hosted.start,
     recordErrors: produced.recordErrors,
     errorMessage: null,
     currentLeader: produced.currentLeader,

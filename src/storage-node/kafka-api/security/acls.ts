@@ -1,3 +1,4 @@
+import { failure, ok, type Result } from 'dmq-wire/base/result'
 import { requestOf } from 'dmq-wire/rest/request'
 import type { Acl, AclFilter } from 'dmq-wire/security/acl'
 import {
@@ -38,8 +39,7 @@ function nameIn<Name extends string>(
   return (Object.keys(numbers) as Name[]).find(name => numbers[name] === number)
 }
 
-/** Returns a text if a number means nothing. */
-function filterOf(wire: WireFilter): AclFilter | string {
+function parseFilter(wire: WireFilter): Result<AclFilter> {
   const numbered = {
     resourceType: [RESOURCE_TYPES, wire.resourceTypeFilter],
     patternType: [{ ...PATTERN_TYPES, MATCH }, wire.patternTypeFilter],
@@ -50,7 +50,7 @@ function filterOf(wire: WireFilter): AclFilter | string {
   for (const [field, [numbers, number]] of Object.entries(numbered)) {
     const name = nameIn<string>(numbers, number)
     if (name !== undefined) filter[field] = name
-    else if (number !== ANY) return `${number} is no ${field}`
+    else if (number !== ANY) return failure(`${number} is no ${field}`)
   }
   const texts = {
     resourceName: wire.resourceNameFilter,
@@ -58,12 +58,18 @@ function filterOf(wire: WireFilter): AclFilter | string {
     host: wire.hostFilter,
   }
   for (const [field, text] of Object.entries(texts)) if (text !== null) filter[field] = text
-  return filter
+  return ok(filter)
 }
 
-/** Returns a text if the rule is not legal. */
-function aclIn({ resourceType, resourceName, patternType, principal, host, ...same }: WireAcl): Acl | string {
-  const filter = filterOf({
+function parseAcl({
+  resourceType,
+  resourceName,
+  patternType,
+  principal,
+  host,
+  ...same
+}: WireAcl): Result<Acl> {
+  const filter = parseFilter({
     ...same,
     resourceTypeFilter: resourceType,
     resourceNameFilter: resourceName,
@@ -71,10 +77,14 @@ function aclIn({ resourceType, resourceName, patternType, principal, host, ...sa
     principalFilter: principal,
     hostFilter: host,
   })
-  if (typeof filter === 'string') return filter
-  return isExact(filter)
-    ? (aclFault(filter) ?? hostFault(filter.host) ?? filter)
-    : 'a rule names its type of resource, pattern, operation and permission; ANY and MATCH are for filters'
+  if (!filter.ok) return filter
+  const acl = filter.value
+  if (!isExact(acl))
+    return failure(
+      'a rule names its type of resource, pattern, operation and permission; ANY and MATCH are for filters',
+    )
+  const fault = aclFault(acl) ?? hostFault(acl.host)
+  return fault === null ? ok(acl) : failure(fault)
 }
 
 function wireOf({ principal, host, resourceName, ...named }: Acl): WireAcl {
@@ -90,11 +100,10 @@ function wireOf({ principal, host, resourceName, ...named }: Acl): WireAcl {
 }
 
 export const handleDescribeAcls = handler(describeAcls, onCluster('DESCRIBE'), ({ security }, request) => {
-  const filter = filterOf(request)
+  const filter = parseFilter(request)
   if (security.mode.rights === 'off') return { throttleTimeMs: 0, ...DISABLED, resources: [] }
-  if (typeof filter === 'string')
-    return { throttleTimeMs: 0, ...refusal('INVALID_REQUEST', filter), resources: [] }
-  const found = security.table.acls.matching(filter).map(wireOf)
+  if (!filter.ok) return { throttleTimeMs: 0, ...refusal('INVALID_REQUEST', filter.error), resources: [] }
+  const found = security.table.acls.matching(filter.value).map(wireOf)
   const byResource = Map.groupBy(found, one => `${one.resourceType} ${one.patternType} ${one.resourceName}`)
   return {
     throttleTimeMs: 0,
@@ -109,13 +118,13 @@ export const handleCreateAcls = handler(
   async (context, { creations }) => {
     if (context.security.mode.rights === 'off')
       return { throttleTimeMs: 0, results: creations.map(() => DISABLED) }
-    const given = creations.map(aclIn)
-    const acls = given.filter(acl => typeof acl !== 'string')
+    const given = creations.map(parseAcl)
+    const acls = given.flatMap(acl => (acl.ok ? [acl.value] : []))
     const outcome =
       acls.length === 0 ? DONE : await change(context, requestOf(routes.addAcls, { body: { acls } }))
     return {
       throttleTimeMs: 0,
-      results: given.map(acl => (typeof acl === 'string' ? refusal('INVALID_REQUEST', acl) : outcome)),
+      results: given.map(acl => (acl.ok ? outcome : refusal('INVALID_REQUEST', acl.error))),
     }
   },
 )
@@ -126,15 +135,15 @@ export const handleDeleteAcls = handler(deleteAcls, onCluster('ADMINISTER'), asy
       throttleTimeMs: 0,
       filterResults: request.filters.map(() => ({ ...DISABLED, matchingAcls: [] })),
     }
-  const given = request.filters.map(filterOf)
-  const filters = given.filter(filter => typeof filter !== 'string')
+  const given = request.filters.map(parseFilter)
+  const filters = given.flatMap(filter => (filter.ok ? [filter.value] : []))
   const { outcome, body } = await changeAnswered(context, requestOf(routes.removeAcls, { body: { filters } }))
   const removed = new AclTable()
   for (const acl of body?.acls ?? []) removed.add(acl)
   const filterResults = given.map(filter =>
-    typeof filter === 'string'
-      ? { ...refusal('INVALID_REQUEST', filter), matchingAcls: [] }
-      : { ...outcome, matchingAcls: removed.matching(filter).map(acl => ({ ...DONE, ...wireOf(acl) })) },
+    filter.ok
+      ? { ...outcome, matchingAcls: removed.matching(filter.value).map(acl => ({ ...DONE, ...wireOf(acl) })) }
+      : { ...refusal('INVALID_REQUEST', filter.error), matchingAcls: [] },
   )
   return { throttleTimeMs: 0, filterResults }
 })

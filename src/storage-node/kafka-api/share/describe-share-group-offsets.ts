@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -9,7 +9,7 @@ import { LATEST, listOffsets } from '../../../shared/protocol/kafka/apis/list-of
 import { describeShareGroupOffsets, shareOffset } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
-import type { KeptShare, KeptShareGroup } from '../../coordinators/groups/share/share-groups.ts'
+import type { LoadedShare, LoadedShareGroup } from '../../coordinators/groups/share/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
 import { joined, partitionsOf } from '../../groups/consumer/partitions.ts'
 import { copiedJobsOf } from '../../shares/copied-jobs.ts'
@@ -102,7 +102,7 @@ async function described(
 }
 
 function offsetOf(
-  share: KeptShare | undefined,
+  share: LoadedShare | undefined,
   end: number | undefined,
   showsJobs: boolean,
 ): typeof shareOffset {
@@ -123,13 +123,13 @@ function offsetAt(next: number | undefined, end: number | undefined): typeof sha
 /** Returns the partitions in which a group has a state, or is about to get one. */
 function topicsOf(
   { groups: { topics }, broker }: KafkaContext,
-  group: KeptShareGroup | undefined,
+  group: LoadedShareGroup | undefined,
   isForCopy: boolean,
 ): WantedTopic[] {
   if (group === undefined) return []
   // A copy takes a queue along with a topic, and this one has only its log.
   if (isForCopy && group.shares.size === 0 && hasSubscription(broker.clusterView.image, group.id))
-    return [{ topicName: scheduleNameOf(group.id), partitions: [0] }]
+    return [{ topicName: queueLogNameOf(group.id), partitions: [0] }]
   const begun = partitionsOf(Array.from(group.shares.values(), ({ key }) => [key.topicId, [key.partition]]))
   const all = group.members.keys().reduce((some, id) => joined(some, group.assignmentOf(id, topics)), begun)
   return [...all].flatMap(([topicId, partitions]) => {

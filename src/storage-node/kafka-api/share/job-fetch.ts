@@ -3,7 +3,7 @@ import type { Timer } from '../../../shared/io/clock.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import type { sharedPartition } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
-import type { HeldSuspects } from '../../attempts/suspects.ts'
+import type { LockedSuspects } from '../../attempts/suspects.ts'
 import { NO_SUSPECTS, together } from '../../attempts/suspects.ts'
 import { bucketWait } from '../../delivery/bucket-wait.ts'
 import { acquire, type Demand, type LockedRecord } from '../../share-groups/acquisition.ts'
@@ -83,14 +83,14 @@ export class JobFetch {
   }
 
   get #hasWork(): boolean {
-    const suspects = this.#heldSuspects
+    const suspects = this.#lockedSuspects
     return this.#shares.some(share => availableIn(share.offer, suspects) > 0)
   }
 
   /** A member fetches from each leader by itself, so only the partitions of this one can be known. */
-  get #heldSuspects(): HeldSuspects {
+  get #lockedSuspects(): LockedSuspects {
     return this.#shares
-      .map(({ partition }) => partition.suspectsHeldBy(this.#demand.owner))
+      .map(({ partition }) => partition.suspectsLockedBy(this.#demand.owner))
       .reduce(together, NO_SUSPECTS)
   }
 
@@ -106,7 +106,7 @@ export class JobFetch {
     const began = broker.expiryClock.monotonic()
     let count = 0
     let bytes = 0
-    let suspects = this.#heldSuspects
+    let suspects = this.#lockedSuspects
     for (const share of this.#shares) {
       if (!this.#isWanted || count >= demand.max || (count > 0 && bytes >= demand.bytesMax)) break
       if (availableIn(share.offer, suspects) === 0) continue

@@ -3,7 +3,7 @@ import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { NO_OPERATIONS } from '../../../shared/protocol/kafka/apis/metadata.ts'
 import { describedShareGroup, shareGroupDescribe } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
-import type { KeptShareGroup } from '../../coordinators/groups/share/share-groups.ts'
+import type { LoadedShareGroup } from '../../coordinators/groups/share/share-groups.ts'
 import { refusal } from '../admin/controller-change.ts'
 import { withNames } from '../groups/consumer-group-describe.ts'
 import { handler } from '../handler.ts'
@@ -63,7 +63,7 @@ function failed(groupId: string, error: ApiError): typeof describedShareGroup {
   return { ...describedShareGroup, groupId, ...error }
 }
 
-function described(group: KeptShareGroup, groups: GroupCoordinator): typeof describedShareGroup {
+function described(group: LoadedShareGroup, groups: GroupCoordinator): typeof describedShareGroup {
   return {
     ...describedShareGroup,
     groupId: group.id,

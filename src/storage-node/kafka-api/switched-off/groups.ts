@@ -8,7 +8,7 @@ import {
 } from '../../../shared/protocol/kafka/apis/streams-groups.ts'
 import { type Outcome, refusal } from '../admin/controller-change.ts'
 import { handler, type KafkaHandler } from '../handler.ts'
-import { NO_RIGHT } from '../rights.ts'
+import { NO_PERMISSION } from '../rights.ts'
 
 const NO_STATE = refusal(
   'NOT_COORDINATOR',
@@ -18,7 +18,7 @@ const NO_STREAMS = refusal('UNSUPPORTED_VERSION', 'DMQ has no groups of Streams;
 
 function refused(outcome: Outcome, apis: readonly AnyApi[]): KafkaHandler[] {
   return apis.map(api =>
-    handler(api, NO_RIGHT, (_, request, { version }) => api.refuse(request, outcome, version)),
+    handler(api, NO_PERMISSION, (_, request, { version }) => api.refuse(request, outcome, version)),
   )
 }
 

@@ -42,7 +42,7 @@ async function commit(
   const { transactionalId, producerId, producerEpoch } = request
   const shard = await groups.shardOf(groupId)
   if (typeof shard === 'string') return groupCodeOf(shard)
-  const led = broker.led(broker.clusterView.image.topic(GROUPS_TOPIC), shard.log.held.id)
+  const led = broker.led(broker.clusterView.image.topic(GROUPS_TOPIC), shard.log.hosted.id)
   if ('refused' in led) return KAFKA_ERRORS.NOT_COORDINATOR
 
   const addsPartition = version >= OFFSETS_ADD_PARTITION_FROM

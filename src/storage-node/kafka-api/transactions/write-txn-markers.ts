@@ -52,25 +52,25 @@ async function endTransaction(
 ): Promise<number> {
   const led = broker.led(broker.clusterView.image.topic(topic), partition)
   if ('refused' in led) return codeOf(led)
-  const { held } = led
-  const fault = epochFault(held, marker)
+  const { hosted } = led
+  const fault = epochFault(hosted, marker)
   if (fault !== null) return fault
 
   const { producerId, producerEpoch, coordinatorEpoch, transactionResult: isCommitted } = marker
   // One in doubt comes first, as in DescribeProducers. A marker at the end of the log would end the producer's next transaction instead.
-  const hanging = held.unendedTransactions().find(one => one.producerId === producerId)
+  const hanging = hosted.unendedTransactions().find(one => one.producerId === producerId)
   if (hanging === undefined) return KAFKA_ERRORS.NONE
   if (!hanging.isInDoubt)
     return markers.write(topic, partition, { producerId, producerEpoch, coordinatorEpoch, isCommitted })
-  const isDecided = await broker.doubts.decide(held, hanging.first, isCommitted)
+  const isDecided = await broker.doubts.decide(hosted, hanging.first, isCommitted)
   // The first attempt often only closes a segment. After this error Kafka's tool tries again.
   return isDecided ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.REPLICA_NOT_AVAILABLE
 }
 
-function epochFault(held: LocalPartition, marker: Marker): number | null {
+function epochFault(hosted: LocalPartition, marker: Marker): number | null {
   const { producerId, producerEpoch, transactionVersion } = marker
-  const open = held.openTransactionOf(producerId)
-  const known = held.producerStatus(producerId)
+  const open = hosted.openTransactionOf(producerId)
+  const known = hosted.producerStatus(producerId)
   // The offsets of a transaction have no sequence, so their partition knows the epoch only from the transaction.
   const epoch = Math.max(known.epoch, open?.epoch ?? -1)
   const mustRaise = transactionVersion >= RAISES_EPOCH_FROM && open !== undefined && epoch < EPOCH_MAX

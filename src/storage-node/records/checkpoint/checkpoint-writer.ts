@@ -16,7 +16,7 @@ export type CheckpointWriterParts = {
   readonly disk: AsyncDisk
   readonly folder: string
   readonly format: FolderFormat
-  /** The files begin anew when the changes in them are this large, and larger than their first checkpoint. */
+  /** The files begin again when the changes in them are this large, and larger than their first checkpoint. */
   readonly changesBytesMin: number
   /** Lets other work run, and resolves after it: a checkpoint can be very large. */
   readonly pause: () => Promise<void>

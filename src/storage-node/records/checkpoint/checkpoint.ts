@@ -10,9 +10,12 @@ export const TIERED_FORMAT = 3
 
 /** The part of a checkpoint that is about no single log. */
 export type CheckpointHead = {
-  /** The place where the journal goes on if none of its parts is left. */
+  /** The place where the journal goes on if none of its files is left. */
   readonly journal: JournalStart
-  /** Sequence of the oldest part of the journal that may have records that are in no segment. Left out: there is no such part. */
+  /**
+   * Sequence of the oldest journal file that may have records that are in no segment. Left out: there is no
+   * such file.
+   */
   readonly oldestPart?: number
   /** The number of the next log. */
   readonly nextLog: number
@@ -21,7 +24,7 @@ export type CheckpointHead = {
 /** `producers`: {@link packProducers}. */
 export type SavedLog = LogState & { readonly producers?: readonly Buffer[] }
 
-/** State of all partition logs, so that older parts of the journal can be deleted. */
+/** State of all partition logs, so that older journal files can be deleted. */
 export type Checkpoint = CheckpointHead & {
   readonly format: number
   /** True: the folder is marked with {@link TIERED_FORMAT}. */

@@ -30,7 +30,7 @@ export class Checkpointer {
   readonly #parts: CheckpointerParts
   #changed = new Set<PartitionLog>()
   #deleted: number[] = []
-  /** Everything in the parts of the journal before this one is in segments. */
+  /** Everything in the journal files before this one is in segments. */
   #flushedBefore = 0
   #droppedBefore = 0
   #running: Promise<void> | null = null
@@ -50,7 +50,7 @@ export class Checkpointer {
     return this.#changed.size > 0 || this.#deleted.length > 0
   }
 
-  /** Number of parts that the journal has, as far as they were begun by this process. */
+  /** Number of journal files, as far as they were begun by this process. */
   get parts(): number {
     return this.#droppedBefore === 0 ? 0 : this.#parts.journal.next.sequence - this.#droppedBefore
   }
@@ -65,8 +65,8 @@ export class Checkpointer {
   }
 
   /**
-   * Resolves when a checkpoint has everything as of now, or never will. `flushedBefore`: everything in the parts of
-   * the journal before this one is in segments, so they can go.
+   * Resolves when a checkpoint has everything as of now, or never will. `flushedBefore`: everything in the
+   * journal files before this one is in segments, so they can go.
    */
   save(flushedBefore = 0): Promise<void> {
     this.#flushedBefore = Math.max(this.#flushedBefore, flushedBefore)
@@ -98,7 +98,7 @@ export class Checkpointer {
     const { writer, journal, files, measures } = this.#parts
     const part = this.#flushedBefore
     await inParallel([...this.#changed], INDEXES_AT_ONCE, log => log.files.storeIndexes())
-    // A part that is just being begun may not be durable yet.
+    // A journal file that is just being begun may not be durable yet.
     const oldestPart = (await journal.sequences()).find(one => one >= part && one < journal.next.sequence)
 
     const isWhole = writer.wantsAll

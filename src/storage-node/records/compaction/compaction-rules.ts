@@ -20,7 +20,7 @@ export type CompactionRules = {
   /** Segments are joined only if their records are no further apart in time. Left out: there is no such limit. */
   readonly joinedMsMax?: number
   /** Returns the bytes that may be written now. Left out: any number. */
-  readonly room?: () => number
+  readonly space?: () => number
   /** Left out: {@link COMPACTION_BYTES}. */
   readonly pieceBytes?: number
   /** Memory for keys. Left out: {@link KEY_BYTES}. */

@@ -21,21 +21,21 @@ import { KEY_BYTES, RecordRewriter } from './rewriter.ts'
 import type { Scanned } from './segment-groups.ts'
 import { bytesIn, neighbours, worthRewriting } from './segment-groups.ts'
 
-/** Bytes that the rewriter is given at a time. */
+/** By default, batches are passed to the rewriter in chunks of about this many bytes. */
 export const COMPACTION_BYTES = 256 * 1024
 
-/** Thrown when the disk has no room for the next segment. The ones before it are compacted. */
+/** This is thrown when the disk has no space to rewrite the next segment. Earlier segments stay compacted. */
 export class NoRoom extends Error {
   override name = 'NoRoom'
 
-  constructor(bytes: number, room: number) {
+  constructor(bytes: number, space: number) {
     super(
-      `its next segment needs ${sizeText(bytes)} while it is rewritten, and the disk has room for ${sizeText(Math.max(0, room))}`,
+      `its next segment needs ${sizeText(bytes)} while it is rewritten, and the disk has room for ${sizeText(Math.max(0, space))}`,
     )
   }
 }
 
-/** A log, as far as compaction needs it. */
+/** Compaction accesses a partition log through this interface. */
 export type CompactedLog = {
   readonly segments: Pick<SegmentList, 'watch'>
   readonly search: Pick<SegmentSearch, 'batchesIn'>
@@ -44,20 +44,27 @@ export type CompactedLog = {
   readonly producers: Producers
   readonly compacted: CompactedPart
   readonly segmentBytes: number
-  /** Called when the log is compacted up to this offset. `tombstones`: {@link Learned.tombstones}. */
+  /**
+   * This is called when the log is compacted up to `end`. For `tombstones`, see {@link Learned.tombstones}.
+   */
   readonly reached: (end: number, tombstones: Gap | null) => void
-  /** Called when segments were replaced by so many bytes. Resolves when the old files are gone. */
+  /**
+   * This is called when the segments of an offset range have been replaced by new ones with a total size of
+   * `bytes`. It resolves when the old files are deleted.
+   */
   readonly replaced: (range: Gap, bytes: number) => Promise<void>
 }
 
-type Piece = (OldBatch & { readonly bytes: Buffer })[]
+type Chunk = (OldBatch & { readonly bytes: Buffer })[]
 
 /**
- * One compaction of a log: only the newest record of each key stays, as with Kafka's log cleaner. Records keep their
- * offsets, and batches cover all offsets that they covered before, so that no gap is taken for damage.
+ * Runs one compaction pass over a log. As with Kafka's log cleaner, only the newest record of each key is
+ * retained. Records keep their offsets, and the new batches cover all offsets that the old ones covered, so
+ * that removed records are not mistaken for a gap caused by damage.
  *
- * It learns the keys of the new records. Then it goes through the segments from the oldest on, and replaces a few
- * at a time. So it needs only their room, and a crash or a cut between two of them leaves a log that is right.
+ * The pass first builds the offset map from the keys of the dirty records. Then it goes through the segments,
+ * oldest first, and replaces a few at a time. It therefore needs free space only for those few, and a crash
+ * or a truncation between two replacements leaves a valid log.
  */
 export class Compaction {
   readonly #log: CompactedLog
@@ -65,11 +72,21 @@ export class Compaction {
   readonly #work: DueWork
   readonly #rewriter: Rewriter
   readonly #last: LastBatches
-  /** Tells whether others have removed, cut or replaced segments. The newest record of a key may be gone then. */
-  #isOver: () => boolean
-  #learned: { readonly end: number; readonly tombstones: Gap | null }
-  /** Tombstones and markers before this offset are removed. */
-  readonly #outlived: number
+  /**
+   * Returns true if something other than this pass has removed, truncated or replaced segments. The pass must
+   * stop then, because the newest record of a key may be gone.
+   */
+  #isInterrupted: () => boolean
+  /**
+   * The offset map covers the dirty records before `end`. `tombstones` is the offset range of the tombstones
+   * and transaction markers among them.
+   */
+  #mapped: { readonly end: number; readonly tombstones: Gap | null }
+  /**
+   * This pass removes tombstones and transaction markers before this offset. They have been retained for
+   * delete.retention.ms, and the other replicas have compacted the records before them.
+   */
+  readonly #tombstoneCutoff: number
   #hasReplaced = false
 
   constructor(log: CompactedLog, rules: CompactionRules, work: DueWork) {
@@ -78,19 +95,22 @@ export class Compaction {
     this.#work = work
     this.#rewriter = rules.rewriter ?? new RecordRewriter()
     this.#last = new LastBatches(log.producers)
-    this.#isOver = log.segments.watch()
-    this.#learned = { end: work.dirty.from, tombstones: null }
+    this.#isInterrupted = log.segments.watch()
+    this.#mapped = { end: work.dirty.from, tombstones: null }
     const { compactedElsewhere = Number.POSITIVE_INFINITY } = rules
-    this.#outlived = Math.min(work.tombstones.at(-1)?.end ?? log.compacted.outlived, compactedElsewhere)
+    this.#tombstoneCutoff = Math.min(
+      work.tombstones.at(-1)?.end ?? log.compacted.outlived,
+      compactedElsewhere,
+    )
   }
 
-  /** Resolves with whether any segment was replaced. Throws {@link UnreadableRecords} and {@link NoRoom}. */
+  /** Resolves with true if any segment was replaced. Throws {@link UnreadableRecords} and {@link NoRoom}. */
   async run(): Promise<boolean> {
     try {
       await this.#run()
     } catch (error) {
-      // The files that it was reading may be deleted.
-      if (!(error instanceof UnreadableRecords && this.#isOver())) throw error
+      // A read error is expected after an interruption, because the segment files may have been deleted.
+      if (!(error instanceof UnreadableRecords && this.#isInterrupted())) throw error
     }
     return this.#hasReplaced
   }
@@ -99,69 +119,74 @@ export class Compaction {
     const { compacted, segmentBytes } = this.#log
     const { dirty } = this.#work
     const { joinedMsMax = Number.POSITIVE_INFINITY } = this.#rules
-    const outlived = this.#outlived
+    const tombstoneCutoff = this.#tombstoneCutoff
     await this.#rewriter.begin({
       dirty,
-      outlived,
+      outlived: tombstoneCutoff,
       keyBytes: this.#rules.keyBytes ?? KEY_BYTES,
       unreadable: compacted.unreadable,
     })
-    await this.#learn()
+    await this.#buildOffsetMap()
 
-    for (const run of neighbours(this.#concerned(), { segmentBytes, segmentMs: joinedMsMax })) {
+    for (const run of neighbours(this.#cleanableSegments(), { segmentBytes, segmentMs: joinedMsMax })) {
       const scanned: Scanned[] = []
-      for (const one of run) scanned.push({ ...one, changes: await this.#changes(one) })
-      for (const group of worthRewriting(scanned)) await this.#replace(group)
+      for (const one of run) scanned.push({ ...one, changes: await this.#needsCleaning(one) })
+      for (const group of worthRewriting(scanned)) await this.#replaceSegments(group)
       const unreadable = await this.#rewriter.unreadable()
-      if (this.#isOver()) return
-      this.#reached(run)
-      compacted.removedBefore(Math.min(outlived, run.at(-1)!.end), unreadable)
+      if (this.#isInterrupted()) return
+      this.#reportProgress(run)
+      compacted.removedBefore(Math.min(tombstoneCutoff, run.at(-1)!.end), unreadable)
     }
   }
 
-  /** Returns the segments from which something may go. */
-  #concerned(): readonly ClosedSegment[] {
+  /** Returns the segments from which this pass may remove records. */
+  #cleanableSegments(): readonly ClosedSegment[] {
     const { closed, dirty, tombstones } = this.#work
     const hasKeys = dirty.from < dirty.to
-    const [from, to] = hasKeys ? [0, this.#learned.end] : [tombstones[0]!.from, tombstones.at(-1)!.end]
+    const [from, to] = hasKeys ? [0, this.#mapped.end] : [tombstones[0]!.from, tombstones.at(-1)!.end]
     return closed.filter(({ segment, end }) => end > from && segment.base < to)
   }
 
-  async #learn(): Promise<void> {
+  /**
+   * Passes the dirty batches to the rewriter, until all their keys are in the offset map or the map is full.
+   */
+  async #buildOffsetMap(): Promise<void> {
     const { closed, dirty } = this.#work
     if (dirty.from === dirty.to) return
-    for await (const piece of this.#pieces(
+    for await (const chunk of this.#readChunks(
       closed.filter(({ end }) => end > dirty.from),
       dirty.from,
     )) {
-      const { count, tombstones } = await this.#rewriter.learn(piece)
-      for (const { bytes } of piece.slice(0, count)) this.#last.note(bytes, headerOf(bytes))
-      if (count > 0) this.#learned = { end: lastOffsetOf(piece[count - 1]!.bytes) + 1, tombstones }
-      if (count < piece.length) return
+      const { count, tombstones } = await this.#rewriter.learn(chunk)
+      for (const { bytes } of chunk.slice(0, count)) this.#last.note(bytes, headerOf(bytes))
+      if (count > 0) this.#mapped = { end: lastOffsetOf(chunk[count - 1]!.bytes) + 1, tombstones }
+      if (count < chunk.length) return
     }
-    // The last segment may end with a gap.
-    this.#learned = { ...this.#learned, end: dirty.to }
+    // The last segment may end with a gap, so the dirty range can extend past its last batch.
+    this.#mapped = { ...this.#mapped, end: dirty.to }
   }
 
-  async #changes(one: ClosedSegment): Promise<boolean> {
-    // The file may still have batches that were cut off.
+  /** Returns true if a rewrite would remove anything from the segment. */
+  async #needsCleaning(one: ClosedSegment): Promise<boolean> {
+    // The file of a truncated segment may still contain the batches after the truncation offset.
     if (one.segment.cut !== undefined) return true
-    for await (const piece of this.#pieces([one])) if (await this.#rewriter.changes(piece)) return true
+    for await (const chunk of this.#readChunks([one])) if (await this.#rewriter.changes(chunk)) return true
     return false
   }
 
-  async #replace(group: readonly Scanned[]): Promise<void> {
+  async #replaceSegments(group: readonly Scanned[]): Promise<void> {
     const { segments, replacer, segmentBytes, compacted, replaced } = this.#log
-    if (!(await this.#hasRoomFor(group)) || this.#isOver()) return
+    if (!(await this.#hasCapacityFor(group)) || this.#isInterrupted()) return
     let bytes = 0
     const done = (): void => {
-      this.#isOver = segments.watch()
+      this.#isInterrupted = segments.watch()
       this.#hasReplaced = true
-      // In the same step: no follower may read the new segments, and be told the old horizon.
-      compacted.raiseDeleteHorizon(Math.min(this.#outlived, group.at(-1)!.end))
-      this.#reached(group)
+      // The delete horizon is raised in the same step as the segments are swapped. Otherwise a follower could
+      // read the new segments and be sent the old horizon.
+      compacted.raiseDeleteHorizon(Math.min(this.#tombstoneCutoff, group.at(-1)!.end))
+      this.#reportProgress(group)
     }
-    const batches = this.#rewritten(group, length => (bytes += length))
+    const batches = this.#rewriteBatches(group, length => (bytes += length))
     if (
       await replacer.replace(
         group.map(({ segment }) => segment),
@@ -173,23 +198,28 @@ export class Compaction {
       await replaced({ from: group[0]!.segment.base, to: group.at(-1)!.end }, bytes)
   }
 
-  /** If the old size does not fit, it finds out the new one: compaction is needed most when the disk is full. */
-  async #hasRoomFor(group: readonly Scanned[]): Promise<boolean> {
-    const { room = () => Number.POSITIVE_INFINITY } = this.#rules
-    if (bytesIn(group) <= room()) return true
+  /**
+   * Returns true if the disk has space to rewrite the group. If the current size does not fit, a dry run
+   * measures the compacted size, because compaction is needed most when the disk is full. Throws
+   * {@link NoRoom} if that does not fit either. A group that would only be merged is skipped without a dry
+   * run.
+   */
+  async #hasCapacityFor(group: readonly Scanned[]): Promise<boolean> {
+    const { space = () => Number.POSITIVE_INFINITY } = this.#rules
+    if (bytesIn(group) <= space()) return true
     if (!group.some(({ changes }) => changes)) return false
     let bytes = 0
-    for await (const _ of this.#rewritten(group, length => (bytes += length)));
-    if (bytes > room()) throw new NoRoom(bytes, room())
+    for await (const _ of this.#rewriteBatches(group, length => (bytes += length)));
+    if (bytes > space()) throw new NoRoom(bytes, space())
     return true
   }
 
-  #reached(group: readonly ClosedSegment[]): void {
-    const { end, tombstones } = this.#learned
+  #reportProgress(group: readonly ClosedSegment[]): void {
+    const { end, tombstones } = this.#mapped
     this.#log.reached(Math.min(end, group.at(-1)!.end), tombstones)
   }
 
-  async *#rewritten(
+  async *#rewriteBatches(
     group: readonly ClosedSegment[],
     count: (bytes: number) => unknown,
   ): AsyncGenerator<Buffer> {
@@ -197,12 +227,13 @@ export class Compaction {
       count(byteLength)
       return Buffer.from(buffer, byteOffset, byteLength)
     }
-    for await (const piece of this.#pieces(group)) yield* (await this.#rewriter.rewrite(piece)).map(counted)
+    for await (const chunk of this.#readChunks(group))
+      yield* (await this.#rewriter.rewrite(chunk)).map(counted)
     yield* (await this.#rewriter.finish()).map(counted)
   }
 
-  /** Ends early if the compaction is over. */
-  async *#pieces(closed: readonly ClosedSegment[], from = 0): AsyncGenerator<Piece> {
+  /** Reads the batches of the segments in chunks. It stops early if the pass is interrupted. */
+  async *#readChunks(closed: readonly ClosedSegment[], from = 0): AsyncGenerator<Chunk> {
     const { pieceBytes = COMPACTION_BYTES, pause } = this.#rules
     let batches: Buffer[] = []
     let bytes = 0
@@ -210,20 +241,23 @@ export class Compaction {
       closed.map(({ segment }) => segment),
       from,
     )) {
-      if (this.#isOver()) return
+      if (this.#isInterrupted()) return
       batches.push(batch)
       bytes += batch.length
       if (bytes < pieceBytes) continue
-      yield await this.#judged(batches)
+      yield await this.#classifyBatches(batches)
       await pause?.()
       batches = []
       bytes = 0
     }
-    if (batches.length > 0) yield await this.#judged(batches)
+    if (batches.length > 0) yield await this.#classifyBatches(batches)
     await pause?.()
   }
 
-  async #judged(batches: readonly Buffer[]): Promise<Piece> {
+  /**
+   * Marks the batches of aborted transactions, and those whose headers must be retained for producer state.
+   */
+  async #classifyBatches(batches: readonly Buffer[]): Promise<Chunk> {
     const aborted = batches.some(isTransactional)
       ? await this.#log.aborted.between(baseOffsetOf(batches[0]!), lastOffsetOf(batches.at(-1)!) + 1)
       : []

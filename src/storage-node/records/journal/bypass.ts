@@ -19,11 +19,11 @@ const PLACINGS_MAX = 8
 const LINGER_MS_MAX = 10
 
 export type BypassParts = {
-  /** A log that brings so many bytes to one round goes past the journal. */
+  /** A log that brings so many bytes to one group commit goes past the journal. */
   readonly runBytesMin: number
   readonly clock: Pick<Clock, 'monotonic' | 'timer'>
   readonly journal: (entry: JournalEntry) => void
-  /** Asks the journal for a round, before which it calls {@link Bypass.release}. */
+  /** Asks the journal for a group commit, before which it calls {@link Bypass.release}. */
   readonly askForRound: () => void
   /** Called with the bytes that have left the memory of a log. */
   readonly flushed: (bytes: number) => void
@@ -35,18 +35,23 @@ type Queue = { readonly entries: JournalEntry[]; run: number; linger: Linger | n
 type Linger = { missingBytes: number; readonly end: () => void }
 
 /**
- * Passes the entries of logs on to the journal, except the batches of a log that brings much to one round. These are
- * synced in their segment, and then the journal is told where they lie. So they are written once and not twice, for the
- * price of a second sync. Later entries of the same log wait meanwhile: the journal must have them in their order.
+ * Passes the entries of logs on to the journal, except the batches of a log that brings much to one group
+ * commit. These are synced in their segment, and then the journal is told where they lie. So they are written
+ * once and not twice, for the price of a second sync. Later entries of the same log wait meanwhile: the
+ * journal must have them in their order.
  *
- * What a steady load brings to one round swings widely, and is less on a faster disk. So after a run a log *lingers*: it
- * waits a moment for the next one to fill. Shorter runs would do too, but their syncs cost more than writing twice.
+ * What a steady load brings to one group commit swings widely, and is less on a faster disk. So after a run a
+ * log *lingers*: it waits a moment for the next one to fill. Shorter runs would do too, but their syncs cost
+ * more than writing twice.
  */
 export class Bypass {
   readonly #parts: BypassParts
   /** Logs that are placing batches, with their entries that wait. */
   readonly #queues = new Map<PartitionLog, Queue>()
-  /** Entries that wait for the next round, by their logs. Only then is it known how much each log brings. */
+  /**
+   * Entries that wait for the next group commit, by their logs. Only then is it known how much each log
+   * brings.
+   */
   #held = new Map<PartitionLog, JournalEntry[]>()
   readonly #placings = new Semaphore(PLACINGS_MAX)
   readonly #working = new Set<Promise<void>>()
@@ -158,7 +163,7 @@ export class Bypass {
     const segments = await log.flusher
       .place(end, flushed)
       .catch(error => (isPassing(error) ? null : Promise.reject(error)))
-    // The journal has its space already. Waiting here would hold up the deletions that make room.
+    // The journal has its space already. Waiting here would hold up the deletions that make space.
     if (segments === null) return run.forEach(journal)
     const placed = encodePlaced({
       segments,

@@ -8,7 +8,8 @@ import type { PartContent } from './sectors.ts'
 export type LogEnd = { readonly log: number; readonly end: number }
 
 /**
- * A frame holds everything that the partition logs were given in one round. It is written and synced in one piece. Little-endian.
+ * A frame holds everything that the partition logs were given in one group commit. It is written and synced
+ * in one piece. Little-endian.
  *
  * ```
  *  0  u32  bytes of the frame, a multiple of 8

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import { readReadable } from '../read-readable.ts'
 import type { JournalStart } from './journal.ts'
+import { decodeHeader, FILE_HEADER_BYTES, journalFileName, PART_FORMAT, sequenceOf } from './journal-file.ts'
 import {
   decodeFrame,
   type FoundFrame,
@@ -10,27 +11,27 @@ import {
   isZero,
   ZEROS_BYTES,
 } from './journal-frame.ts'
-import { decodeHeader, PART_FORMAT, PART_HEADER_BYTES, partName, sequenceOf } from './journal-part.ts'
 import { positionOf, SECTOR_BYTES, withoutStamps } from './sectors.ts'
 
 /**
  * Every state in which a journal may be found, and what is done about it. One row, one test (`journal-recovery.test.ts`).
  *
- * Frame N + 1 is written only after frame N is synced, and what was never written to a part reads as zeros (sectors.ts). So an unfinished write can only be the very last
- * frame, and leaves a sector of zeros inside it. All other damaged data was sound once, and a client may rely on it.
+ * Frame N + 1 is written only after frame N is synced, and what was never written to a journal file reads as
+ * zeros (sectors.ts). So an unfinished write can only be the very last frame, and leaves a sector of zeros
+ * inside it. All other damaged data was sound once, and a client may rely on it.
  *
  * | found | done |
  * |---|---|
  * | zeros where a frame should begin, nothing behind them | the end |
- * | sectors of an older part, in a file that was used again | taken as zeros |
+ * | sectors with an older stamp, in a journal file that was used again | taken as zeros |
  * | the last frame is sound | the process before this one may not have synced it: it is written again |
  * | the last frame has a sector of zeros or without a stamp, and its checksum is wrong | its write was interrupted, and nobody was told that it is durable: it is ignored |
  * | frames with damaged tables, sound ones behind them | those are taken; the next tells which logs lost something, if no more than a sector is bad |
  * | frames with damaged tables, and only an interrupted one behind them | the damage is reported: any log may have lost records |
  * | a damaged batch, in a frame that is followed by another | the rest of the frame is taken |
  * | the last frame is damaged, without a sector of zeros | its sound batches are taken, and the damage is reported |
- * | a part is missing, or has a damaged header | frames are taken by their own numbers, and the damage is reported |
- * | the oldest part that the checkpoint needs is gone | the others are taken, and the damage is reported: any log may have lost records |
+ * | a file is missing, or has a damaged header | frames are taken by their own numbers; damage is reported |
+ * | the oldest file that the checkpoint needs is gone | the others are taken, and the damage is reported: any log may have lost records |
  * | an entry that says where large batches lie in a segment | they were synced before it was written: the segment counts up to there |
  * | batches in a segment of which no entry and no checkpoint tells | nobody was told that they are durable: they are written over, or their file is deleted |
  * | a sector that the disk cannot read | treated as if something else had been written there |
@@ -40,11 +41,17 @@ export type FoundJournal = {
   readonly frames: readonly FramesFound[]
   /** True: frames are lost, and it is not known which logs they touched. */
   readonly isUntold: boolean
-  /** True: the write of the last frame was interrupted. This can be seen only now: once a newer part follows, the frame looks damaged. */
+  /**
+   * True: the write of the last frame was interrupted. This can be seen only now: once a newer journal file
+   * follows, the frame looks damaged.
+   */
   readonly isUnfinished: boolean
   /** The place where a new journal goes on. */
   readonly next: JournalStart
-  /** Paths of the parts that were found. They can be deleted when everything in them is stored elsewhere. */
+  /**
+   * Paths of the journal files that were found. They can be deleted when everything in them is stored
+   * elsewhere.
+   */
   readonly paths: readonly string[]
   /** All damage that was found, as text for people. */
   readonly damage: readonly string[]
@@ -58,21 +65,27 @@ type Written = { readonly path: string; readonly from: number; readonly to: numb
 
 type State = {
   readonly salt: number
-  /** Format of a part whose header is damaged. */
+  /** Format of a journal file whose header is damaged. */
   readonly format: number
   readonly frames: FramesFound[]
   readonly damage: string[]
   /** The number of the next frame; null: it is not known. */
   frame: number | null
-  /** Number of the first frame of the newest part. All earlier frames were written: if one is not found, it is lost. */
+  /**
+   * Number of the first frame of the newest journal file. All earlier frames were written: if one is not
+   * found, it is lost.
+   */
   begun: number
-  /** The last sound frame of the part that was read last; null: it has none. */
+  /** The last sound frame of the journal file that was read last; null: it has none. */
   newest: Written | null
   isUntold: boolean
   isUnfinished: boolean
 }
 
-/** Reads all parts of a journal. If there are none, writing goes on at `start`. `oldestPart`: the sequence of a part that must be there. `format`: that of the checkpoint. */
+/**
+ * Reads all journal files. If there are none, writing goes on at `start`. `oldestPart` is the sequence of a
+ * journal file that must be there. `format` is that of the checkpoint.
+ */
 export async function readJournal(
   disk: AsyncDisk,
   folder: string,
@@ -96,7 +109,7 @@ export async function readJournal(
   }
 
   if (oldestPart !== undefined && !sequences.includes(oldestPart)) {
-    state.damage.push(`${join(folder, partName(oldestPart))}: this file is missing`)
+    state.damage.push(`${join(folder, journalFileName(oldestPart))}: this file is missing`)
     state.isUntold = true
   }
 
@@ -117,8 +130,9 @@ export async function readJournal(
 }
 
 /**
- * Notes which frame must come first: the first of the oldest part, or the first after the checkpoint if that is earlier. The header of a later part
- * must not decide this. It would hide the loss of the oldest part.
+ * Notes which frame must come first: the first of the oldest journal file, or the first after the checkpoint
+ * if that is earlier. The header of a later file must not decide this. It would hide the loss of the oldest
+ * file.
  */
 function beginWith(part: Buffer, path: string, start: JournalStart, state: State): void {
   const first = decodeHeader(part)?.firstFrame
@@ -136,23 +150,23 @@ function readPart(file: Buffer, { path, sequence, isLast }: PartName, state: Sta
   state.begun = header?.firstFrame ?? state.begun
   state.newest = null
 
-  const sectors = file.subarray(PART_HEADER_BYTES)
+  const sectors = file.subarray(FILE_HEADER_BYTES)
   const hasStamps = (header?.format ?? state.format) > 1
   const content = hasStamps
     ? withoutStamps(sectors, sequence, state.salt)
     : { bytes: sectors, sectorBytes: SECTOR_BYTES }
-  const inFile = (at: number): number => PART_HEADER_BYTES + positionOf(content, at)
+  const inFile = (at: number): number => FILE_HEADER_BYTES + positionOf(content, at)
   const part = content.bytes
   const end = endOfWritten(part)
   let at = 0
   while (at < end) {
     const next = frameFrom(part, at, end, state)
     if (next === null) {
-      // Only the last part can end with a write that a crash interrupted.
+      // Only the last journal file can end with a write that a crash interrupted.
       state.isUnfinished = isLast && isUnfinished(content, at)
       if (state.isUnfinished) return
       state.damage.push(`${path}: a frame at ${inFile(at)} is damaged, and nothing sound is behind it`)
-      // If another part follows, its first frame tells which logs lost something.
+      // If another journal file follows, its first frame tells which logs lost something.
       state.isUntold ||= isLast
       return
     }

@@ -2,8 +2,10 @@ import type { PartitionLog } from '../partition-log.ts'
 import { isPassing } from '../patience.ts'
 import type { Journal } from './journal.ts'
 
-/** A part of the journal that does not fill ends after this time. So a quiet node has little to read after a crash. */
-const PART_MS_MAX = 600_000
+/**
+ * A journal file that does not fill ends after this time. So a quiet node has little to read after a crash.
+ */
+const FILE_MS_MAX = 600_000
 
 export type RenewalsParts = {
   readonly journal: Pick<Journal, 'renew'>
@@ -11,7 +13,7 @@ export type RenewalsParts = {
   readonly apartMs: number
   /** Epoch milliseconds. */
   readonly now: () => number
-  /** Called with the sequence of the first new part. */
+  /** Called with the sequence of the first new journal file. */
   readonly renewed: (part: number) => void
 }
 
@@ -25,8 +27,8 @@ export class Renewals {
   readonly #firstOffsets = new Map<PartitionLog, number>()
   #hasDeleted = false
   #renewedAt = Number.NEGATIVE_INFINITY
-  /** The part that is being written, and since when; null: none has an entry. */
-  #part: { readonly sequence: number; readonly since: number } | null = null
+  /** The journal file that is being written, and since when; null: none has an entry. */
+  #currentFile: { readonly sequence: number; readonly since: number } | null = null
   #renewing: Promise<void> | null = null
 
   constructor(parts: RenewalsParts) {
@@ -34,7 +36,7 @@ export class Renewals {
   }
 
   wroteTo(sequence: number): void {
-    if (this.#part?.sequence !== sequence) this.#part = { sequence, since: this.#parts.now() }
+    if (this.#currentFile?.sequence !== sequence) this.#currentFile = { sequence, since: this.#parts.now() }
   }
 
   wrote(log: PartitionLog, offset: number): void {
@@ -52,7 +54,7 @@ export class Renewals {
   runDueWork(): Promise<void> {
     const { now, apartMs } = this.#parts
     // The clock may have been set back.
-    const isOld = this.#part !== null && Math.abs(now() - this.#part.since) >= PART_MS_MAX
+    const isOld = this.#currentFile !== null && Math.abs(now() - this.#currentFile.since) >= FILE_MS_MAX
     const isDue = isOld || (this.#hasDeleted && Math.abs(now() - this.#renewedAt) >= apartMs)
     if (isDue)
       this.#renewing ??= this.#renew().finally(() => {
@@ -68,7 +70,7 @@ export class Renewals {
     this.#firstOffsets.clear()
     this.#hasDeleted = false
     this.#renewedAt = now()
-    this.#part = null
+    this.#currentFile = null
     renewed(part)
   }
 }

@@ -1,18 +1,22 @@
 /**
- * A part of the journal is written over when its records are in segments. So every sector behind its header ends with
- * a *stamp* that names the part. A reader takes a sector with the stamp of an older part for one that was never
- * written. To the code above, each part then looks as if it had been full of zeros before use.
+ * A journal file is written over when its records are in segments. So every sector behind its header ends
+ * with a *stamp* that has the sequence of the file. A reader takes a sector with the stamp of an older
+ * sequence for one that was never written. To the code above, each journal file then looks as if it had been
+ * full of zeros before use.
  *
  * ```
  *   0  504 bytes  of frames
- * 504  u32        sequence of the part
+ * 504  u32        sequence of the journal file
  * 508  u32        a check of that, so that a damaged stamp is not taken for an old one
  * ```
  */
 export const SECTOR_BYTES = 512
 export const PAYLOAD_BYTES = 504
 
-/** The frames of a part, without header and stamps. `sectorBytes`: how many of these bytes a sector has. */
+/**
+ * The frames of a journal file, without header and stamps. `sectorBytes`: how many of these bytes a sector
+ * has.
+ */
 export type PartContent = {
   readonly bytes: Buffer
   readonly sectorBytes: number
@@ -37,7 +41,7 @@ export function stampSectors(memory: Buffer, sequence: number, salt: number): vo
   }
 }
 
-/** Undoes {@link stampSectors}, in place. Sectors of other parts become zeros. */
+/** Undoes {@link stampSectors}, in place. Sectors with the stamp of another journal file become zeros. */
 export function withoutStamps(sectors: Buffer, sequence: number, salt: number): PartContent {
   const count = Math.floor(sectors.length / SECTOR_BYTES)
   let unstamped = Number.POSITIVE_INFINITY

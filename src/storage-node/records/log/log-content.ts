@@ -55,7 +55,10 @@ export class LogContent {
 
   /** The log start offset. Retention and DeleteRecords raise it, and followers copy it from the leader. */
   logStart: number
-  /** The first offset that is here. It lies behind {@link logStart} if records were evicted, which only tiered partitions do. */
+  /**
+   * The local log start offset: the first offset on this disk. It equals {@link logStart}, unless records
+   * were evicted, which only tiered partitions do. Then it is higher.
+   */
   start: number
   /** Records that were deleted before this offset stay deleted, even after a crash. */
   durableStart: number

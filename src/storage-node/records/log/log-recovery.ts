@@ -6,7 +6,7 @@ import type { TieredEnd } from '../tiered-end.ts'
 import type { LogContent } from './log-content.ts'
 import type { LogTruncator } from './log-truncator.ts'
 
-/** Stands for all parts of the journal that were there at the start. */
+/** Stands for all journal files that were there at the start. */
 const OLD_PART = 0
 
 type Truncator = Pick<LogTruncator, 'startAt' | 'resume'>

@@ -35,7 +35,7 @@ export class TailFlusher {
     return this.#log.tail.bytes
   }
 
-  /** The oldest part of the journal that is needed for this log; null: none is. */
+  /** The sequence of the oldest journal file that is needed for this log; null: none is. */
   get oldestPart(): number | null {
     return this.#log.tail.oldestPart
   }

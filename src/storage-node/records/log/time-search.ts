@@ -7,6 +7,7 @@ import type { Tail } from '../tail.ts'
 type Searched = {
   readonly segments: SegmentSearch
   readonly tail: Tail
+  /** The local log start offset. */
   readonly start: number
 }
 

@@ -8,7 +8,9 @@ import { Transactions } from './transactions.ts'
 
 /** A log, as far as a second reading needs it. */
 export type RelearnedLog = ProducerState & {
+  /** The local log start offset. */
   readonly start: number
+  /** The log end offset. */
   readonly end: number
   readonly committed: number
   read(offset: number, bytesMax: number): Buffer[] | Promise<Buffer[]>

@@ -20,30 +20,31 @@ export type SegmentFlusherParts = {
   readonly batches: () => number
   /** True while the syncs of segments are too far behind. {@link SegmentFlusher.runDueWork} must be called when that may have changed. */
   readonly isAhead: () => boolean
-  /** Called when everything in the parts before this one is in segments. */
+  /** Called when everything in the journal files before this one is in segments. */
   readonly flushedBefore: (part: number) => void
   readonly failed: (error: unknown) => void
 }
 
 /**
- * Moves batches from the journal to segments, in the background. When a new part has begun, it moves everything that is left in older ones. Logs with
- * many bytes are moved at any time. It syncs nothing: the next checkpoint does.
+ * Moves batches from the journal to segments, in the background. When a new journal file has begun, it moves
+ * everything that is left in older ones. Logs with many bytes are moved at any time. It syncs nothing: the
+ * next checkpoint does.
  */
 export class SegmentFlusher {
   readonly #parts: SegmentFlusherParts
   /** Logs with batches that are in no segment yet, the one that has waited longest first. */
   readonly #unflushed = new Set<PartitionLog>()
   readonly #large = new Set<PartitionLog>()
-  /** Logs that may still have batches that are only in journal parts before {@link #keptFrom}. */
+  /** Logs that may still have batches that are only in journal files before {@link #keptFrom}. */
   #old = new Set<PartitionLog>()
   /** Logs for which callers wait, each with their number. */
   readonly #urgent = new Map<PartitionLog, number>()
   readonly #writing = new Map<PartitionLog, Promise<void>>()
   #progress: PromiseWithResolvers<void> | null = null
   #bytes = 0
-  /** The newest part of the journal. */
+  /** The sequence of the newest journal file. */
   #newest = 0
-  /** Parts before this one are to be deleted. */
+  /** Journal files before this one are to be deleted. */
   #keptFrom = 0
   #isDropDue = false
   #takesAll = false
@@ -73,13 +74,13 @@ export class SegmentFlusher {
     return promise
   }
 
-  /** Notes that the journal has more of these logs, in this part. */
+  /** Notes that the journal has more of these logs, in the journal file with this sequence. */
   wrote(logs: Iterable<PartitionLog>, part: number): void {
     for (const log of logs) {
       this.#unflushed.add(log)
       if (log.flusher.unflushedBytes >= this.#parts.pieceBytes) this.#large.add(log)
     }
-    // No part before the first one could be deleted.
+    // No journal file before the first one could be deleted.
     if (this.#newest === 0) this.#keptFrom = part
     this.#newest = Math.max(this.#newest, part)
     this.runDueWork()
@@ -90,7 +91,7 @@ export class SegmentFlusher {
     this.#bytes -= bytes
     this.#progress?.resolve()
     this.#progress = null
-    // Producers go on as soon as there is room, and not when much is free: so they wait often, and never long.
+    // Producers go on as soon as there is space, and not when much is free: so they wait often, and never long.
     if (this.#bytes > this.#parts.unflushedBytesMax) return
     this.#capacity?.resolve()
     this.#capacity = null
@@ -141,7 +142,10 @@ export class SegmentFlusher {
     }
   }
 
-  /** Returns the next log to flush. Logs that need the oldest parts of the journal come first: else the journal could grow without limit. */
+  /**
+   * Returns the next log to flush. Logs that need the oldest journal files come first: else the journal could
+   * grow without limit.
+   */
   #next(): PartitionLog | null {
     const isAhead = !this.#takesAll && this.#parts.isAhead()
     const old = this.#nextOld()

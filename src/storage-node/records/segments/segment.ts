@@ -10,7 +10,10 @@ import { TrustedBytes } from './trusted-bytes.ts'
 export type SegmentState = {
   readonly base: number
   readonly bytes: number
-  /** Batches from this offset on were cut off. They may still be in the file, and count in `bytes`. */
+  /**
+   * The segment was truncated at this offset. The batches from it on may still be in the file, and count in
+   * `bytes`. The name is a key of the stored checkpoint, and must not change.
+   */
   readonly cut?: number
   /** Number of the compaction or repair that wrote the file; left out: neither did. */
   readonly round?: number
@@ -35,6 +38,7 @@ export type Segment = {
   /** When its first batch came, or the newest one before this process started. */
   openedAt?: number
   bytes: number
+  /** The offset at which the segment was truncated ({@link SegmentState.cut}). */
   cut?: number
   readonly round?: number
   /** Some batches are not what was written. If it is the last one, later batches go to a new file: nobody can repair a file that grows. */
@@ -116,7 +120,10 @@ export function stateOf({
   }
 }
 
-/** Returns the name that Kafka gives the file. If compaction has written it, the name also has the number of the round. */
+/**
+ * Returns the name that Kafka gives the file. If a compaction or repair has written it, the name also has the
+ * number of that rewrite ({@link SegmentState.round}).
+ */
 export function segmentName(base: number, round?: number): string {
   return `${String(base).padStart(20, '0')}${round === undefined ? '' : `.${round}`}.log`
 }

@@ -32,9 +32,9 @@ export const handleStoreAuditEvents = storageEndpoint(
       values.map(value => ({ key: null, value: Buffer.from(value) })),
       { timestamp: clock.epoch() },
     )
-    const result = led.held.appendAsLeader(batch, { needsMinIsr: true })
+    const result = led.hosted.appendAsLeader(batch, { needsMinIsr: true })
     if (result.kind !== 'appended') throw notNow(`${AUDIT_TOPIC} has too few in-sync replicas`)
-    const committed = new Promise<boolean>(resolve => led.held.whenCommitted(result.endOffset, resolve))
+    const committed = new Promise<boolean>(resolve => led.hosted.whenCommitted(result.endOffset, resolve))
     if (!(await within(committed, timeoutOf(clock, COMMIT_MS), clock, false)))
       throw notNow(`the followers of ${AUDIT_TOPIC} do not confirm`)
     return new Answer(204)

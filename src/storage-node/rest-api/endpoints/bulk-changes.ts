@@ -1,12 +1,12 @@
 // Purges, bulk retries and bulk removals. Each request checks all permissions that any part of its change needs.
 
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { phasesToChange, purgedOf, totalOf } from 'dmq-wire/rest/bulk-counts'
 import type { Phase } from 'dmq-wire/rest/job-phases'
 import { groupIn } from 'dmq-wire/rest/named-path'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
-import { needsOfPurge, onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
+import { onJobs, permissionsForPurge, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { visibleRelatives } from '../../../shared/rest/rights/visible.ts'
 import { jobTestOf } from '../../jobs/store/job-filter.ts'
 import { changeMany } from '../../jobs/views/bulk.ts'
@@ -53,9 +53,9 @@ function openToPurge(context: StorageContext, call: ChangeCall, phases: readonly
   const topics = {
     topics: [queue.topicName],
     letterTopic: queue.rules.letterTopic,
-    scheduleTopic: scheduleNameOf(queue.name),
+    scheduleTopic: queueLogNameOf(queue.name),
   }
-  requireAll(access, needsOfPurge(access, topics, phases))
+  requireAll(access, permissionsForPurge(access, topics, phases))
   return queue
 }
 
@@ -63,7 +63,7 @@ function openToChangeMany(context: StorageContext, call: ChangeCall, phases: rea
   const isOfDead = phases.join() === 'dead'
   const queue = (isOfDead ? openToHandle : openToChange)(context, call)
   const access = context.security.accessOf(call.caller)
-  if (!isOfDead) requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(queue.name))])
+  if (!isOfDead) requireAll(access, [onJobs(access, 'WRITE', queueLogNameOf(queue.name))])
   if (jobTestOf(call.body.filter) !== null) requireSearch(context, call.caller, queue, phases)
   return queue
 }

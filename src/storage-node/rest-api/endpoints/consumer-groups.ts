@@ -9,7 +9,7 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
 import type { CoordinatorError, GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { GroupShard } from '../../coordinators/groups/group-shard.ts'
-import type { KeptGroup } from '../../coordinators/groups/kept-group.ts'
+import type { GroupAndOffsets } from '../../coordinators/groups/loaded-group.ts'
 import type { CreationError, ShareReset } from '../../coordinators/groups/share/share-groups.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { describeShareGroup, SHARE_PROTOCOL, shareGroupsIn } from '../share-groups.ts'
@@ -99,7 +99,7 @@ export const handleDeleteCoordinatedGroup = storageEndpoint(
   },
 )
 
-function groupIn(shard: GroupShard, groupId: string): KeptGroup {
+function groupIn(shard: GroupShard, groupId: string): GroupAndOffsets {
   const kept = shard.group(groupId)
   if (kept === undefined) throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)
   return kept
@@ -150,7 +150,7 @@ function unavailable(message: string): DmqError {
   return new DmqError(code, message)
 }
 
-function described(kept: KeptGroup, groups: GroupCoordinator, coordinator: number): GroupAnswer {
+function described(kept: GroupAndOffsets, groups: GroupCoordinator, coordinator: number): GroupAnswer {
   const { type: _, members, ...group } = groups.view(kept)
   return {
     ...group,

@@ -43,8 +43,8 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   const { broker } = context
   await broker.capacity()
   const access = context.security.accessOf(caller)
-  const isSchedule = scheduleTargetOf(copyNamed(context, params.topic, query.of)) !== null
-  if (isSchedule && !managesAllQueues(access) && (await mayReachOut(pieces.flatMap(one => one.batches))))
+  const isQueueLog = scheduleTargetOf(copyNamed(context, params.topic, query.of)) !== null
+  if (isQueueLog && !managesAllQueues(access) && (await mayReachOut(pieces.flatMap(one => one.batches))))
     requireAllQueues(access, `${params.topic} has records of flows or published events`)
   // It may have been promoted meanwhile.
   const topic = copyNamed(context, params.topic, query.of)
@@ -54,9 +54,9 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   const answers = pieces.map(async piece => {
     const led = broker.led(topic, piece.partition)
     const outcome: Outcome =
-      'refused' in led ? { why: 'this node does not lead it' } : await take(context, led.held, piece)
-    const isAsked = 'held' in led && outcome.end !== undefined && piece.batches.length === 0
-    const last = isAsked && mayRead ? await lastRecordOf(led.held, outcome.end!) : null
+      'refused' in led ? { why: 'this node does not lead it' } : await take(context, led.hosted, piece)
+    const isAsked = 'hosted' in led && outcome.end !== undefined && piece.batches.length === 0
+    const last = isAsked && mayRead ? await lastRecordOf(led.hosted, outcome.end!) : null
     return { partition: piece.partition, ...outcome, ...(last && { last }) }
   })
   return { partitions: await Promise.all(answers) }
@@ -94,32 +94,32 @@ function checked({ bytes, ...piece }: Omit<Piece, 'batches'> & { readonly bytes:
 /** Appends before its first wait, so that no other request comes between the look at the end and the batches. */
 async function take(
   { broker, clock }: StorageContext,
-  held: LocalPartition,
+  hosted: LocalPartition,
   { at, start, batches }: Piece,
 ): Promise<Outcome> {
-  const isNext = held.end === at && batches.length > 0
+  const isNext = hosted.end === at && batches.length > 0
   const { writeFault } = broker
   if (isNext && writeFault !== null) return { why: writeFault }
   for (const batch of isNext ? batches : [])
-    if (held.appendAsLeader(batch).kind !== 'appended') return { why: 'too few replicas are in sync' }
+    if (hosted.appendAsLeader(batch).kind !== 'appended') return { why: 'too few replicas are in sync' }
 
-  const { end } = held
+  const { end } = hosted
   // This goes on after the answer: a piece that is sent again is not the next one, and moves no start.
-  const committing = new Promise<boolean>(resolve => held.whenCommitted(end, resolve)).then(
+  const committing = new Promise<boolean>(resolve => hosted.whenCommitted(end, resolve)).then(
     async isReached => {
-      if (isReached && isNext && at === 0 && start > 0) await held.deleteBefore(start)
+      if (isReached && isNext && at === 0 && start > 0) await hosted.deleteBefore(start)
       return isReached
     },
   )
   const isCommitted = await within(committing, timeoutOf(clock, COMMIT_MS), clock, false)
   return isCommitted
-    ? { start: held.start, end, isAppended: isNext }
+    ? { start: hosted.start, end, isAppended: isNext }
     : { why: 'its records are not committed yet' }
 }
 
-async function lastRecordOf(held: LocalPartition, end: number): Promise<LastRecord | null> {
-  for (let offset = end - 1, left = EMPTY_BATCHES_MAX; offset >= held.start && left > 0; left--) {
-    const read = await held.read({ offset, bytesMax: 1, upTo: 'highWatermark' })
+async function lastRecordOf(hosted: LocalPartition, end: number): Promise<LastRecord | null> {
+  for (let offset = end - 1, left = EMPTY_BATCHES_MAX; offset >= hosted.start && left > 0; left--) {
+    const read = await hosted.read({ offset, bytesMax: 1, upTo: 'highWatermark' })
     const batch = read.kind === 'records' ? read.batches[0] : undefined
     if (batch === undefined) break
     const last = await recordDigest(batch)

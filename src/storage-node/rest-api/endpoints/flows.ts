@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { onStatuses } from 'dmq-wire/rest/change-needs'
 import { groupIn } from 'dmq-wire/rest/named-path'
 import { onTopic } from 'dmq-wire/security/acl'
@@ -15,7 +15,7 @@ import { reachOf } from '../queues/flow-checks.ts'
 import { requireLog } from '../queues/queue-log.ts'
 import { nameLeader } from './leader-hint.ts'
 
-function scheduleOfFlows(context: StorageContext, queue: string): Topic {
+function queueLogOfFlows(context: StorageContext, queue: string): Topic {
   const schedule = requireLog(context, queue)
   return schedule
 }
@@ -47,17 +47,17 @@ export const handleReadChildren = storageEndpoint(routes.readChildren, async (co
 export const handleShowFlow = storageEndpoint(routes.showFlowAtStorage, async (context, call) => {
   const queue = groupIn(call)
   const access = context.security.accessOf(call.caller)
-  scheduleOfFlows(context, queue)
+  queueLogOfFlows(context, queue)
   const jobs = await flowTreeOf(context, queue, nameIn(call.query), {
     seesStatuses: other => access.sees(onStatuses(access, 'READ', other)),
-    seesContent: other => access.sees(onTopic('READ', scheduleNameOf(other))),
+    seesContent: other => access.sees(onTopic('READ', queueLogNameOf(other))),
   })
   return { jobs }
 })
 
 export const handleCancelFlow = storageEndpoint(routes.cancelFlowAtStorage, async (context, call) => {
   const queue = groupIn(call)
-  scheduleOfFlows(context, queue)
+  queueLogOfFlows(context, queue)
   const reach = reachOf(context, call.caller)
   const name = nameIn(call.body)
   const jobs = new QueueJobs(context, queue)

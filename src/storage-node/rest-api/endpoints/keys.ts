@@ -10,7 +10,7 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { statusesNotServed } from '../../jobs/views/faults.ts'
 import { storageEndpoint } from '../context.ts'
-import { requireRights } from '../queues/acknowledge.ts'
+import { requirePermissions } from '../queues/acknowledge.ts'
 import { requireLog } from '../queues/queue-log.ts'
 
 const SEARCH_MS = 5_000
@@ -26,7 +26,7 @@ export const handleListKeys = storageEndpoint(routes.listKeysAtStorage, async (c
   const { name: _, ...asked } = call.query
   const access = context.security.accessOf(caller)
   const reading = onTopic('READ', schedule.name)
-  if (asked.search !== undefined) requireRights(context, caller, [reading])
+  if (asked.search !== undefined) requirePermissions(context, caller, [reading])
   const end = context.clock.monotonic() + SEARCH_MS
   let list = await context.jobs.leaders.ask('listKeys', schedule, { asked })
   for (

@@ -5,8 +5,8 @@ import { storageEndpoint } from '../context.ts'
 export const handleLogEnds = storageEndpoint(routes.logEnds, ({ node, logOf, broker }, { body }) => {
   const logs = body.partitions.flatMap(place => {
     const topicId = node.image.topic(place.topic)?.id
-    const held = topicId === undefined ? null : logOf(topicId, place.partition)
-    return held === null ? [] : [{ ...place, end: held.end, epoch: held.lastEpoch }]
+    const hosted = topicId === undefined ? null : logOf(topicId, place.partition)
+    return hosted === null ? [] : [{ ...place, end: hosted.end, epoch: hosted.lastEpoch }]
   })
   return { logs, traces: broker.tracesOf(body.partitions) }
 })

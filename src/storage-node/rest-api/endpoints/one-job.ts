@@ -1,6 +1,6 @@
 import type { ChangedJob } from 'dmq-wire/rest/one-job-schemas'
 import { onTopic } from 'dmq-wire/security/acl'
-import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -49,7 +49,7 @@ async function act(
   const access = context.security.accessOf(caller)
   const job = await queue.findOne(body)
   if (job.phase === 'scheduled' || job.phase === 'completed')
-    requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(queue.name))])
+    requireAll(access, [onJobs(access, 'WRITE', queueLogNameOf(queue.name))])
   const changed =
     (body.ifState ?? job.phase) === job.phase
       ? await queue.act(job, action, job.status.children && reachOf(context, caller))

@@ -25,19 +25,19 @@ export const handlePositions = storageEndpoint(routes.positions, async (context,
 
 /** Returns an empty list when this node cannot tell. */
 async function positionOf(context: StorageContext, { topic, partition, offset, to }: Wanted) {
-  const held = ledHere(context, { topic, partition })
-  if (held === null) return []
-  const { highWatermark: end, missedReads } = held
-  const next = offset === undefined ? null : await nextRecord(held, offset, context.clock.epoch())
+  const hosted = ledHere(context, { topic, partition })
+  if (hosted === null) return []
+  const { highWatermark: end, missedReads } = hosted
+  const next = offset === undefined ? null : await nextRecord(hosted, offset, context.clock.epoch())
   // After the read: records that were deleted during it must not pass for offsets that never had any.
-  const start = Math.min(held.start, end)
+  const start = Math.min(hosted.start, end)
   // A consumer that has passed the last stable offset does not read with read_committed.
-  const waits = next !== null && offset! <= held.lastStableOffset && held.lastStableOffset <= next.offset
+  const waits = next !== null && offset! <= hosted.lastStableOffset && hosted.lastStableOffset <= next.offset
   const places = { earliest: start, latest: end }
-  const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(held, to) : places[to]
+  const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(hosted, to) : places[to]
   const { image, brokerId } = context.node
   // The topic may have been deleted during the reads.
-  const known = image.topicById(held.topicId)
+  const known = image.topicById(hosted.topicId)
   if (known === undefined) return []
   const config = image.configOf(known, brokerId)
   const now = context.clock.epoch()
@@ -47,12 +47,14 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
       partition,
       start,
       end,
-      ageMs: ageOf(held, next, now),
+      ageMs: ageOf(hosted, next, now),
       to: at,
-      ...(offset === undefined ? {} : { offset, next: next?.offset ?? end, lag: await lagFrom(held, next) }),
-      ...(next === null ? {} : retentionAt(held, next.offset, config)),
+      ...(offset === undefined
+        ? {}
+        : { offset, next: next?.offset ?? end, lag: await lagFrom(hosted, next) }),
+      ...(next === null ? {} : retentionAt(hosted, next.offset, config)),
       ...(next !== null &&
-        retentionCountsArrival(image.cluster, config) && { uncountedMs: ageOnArrival(held, next, now) }),
+        retentionCountsArrival(image.cluster, config) && { uncountedMs: ageOnArrival(hosted, next, now) }),
       ...(missedReads.length === 0 ? {} : { missedReads }),
       ...(waits ? { waitsForTransaction: true } : {}),
     },

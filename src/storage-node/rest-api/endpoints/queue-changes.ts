@@ -1,7 +1,7 @@
 /** Changes of queues that the controller makes. The library may know only storage nodes, so these pass them on in its name. */
 
 import { DmqError, ERRORS, type ErrorCode } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { groupIn } from 'dmq-wire/rest/named-path'
 import type { RestRequest } from 'dmq-wire/rest/request'
 import { requestOf } from 'dmq-wire/rest/request'
@@ -34,7 +34,7 @@ export const handleClaimDatabase = storageEndpoint(routes.claimDatabase, async (
   const { node, security } = context
   const name = groupIn(call)
   const access = security.accessOf(call.caller)
-  const topics = [name, scheduleNameOf(name)]
+  const topics = [name, queueLogNameOf(name)]
   if (!topics.some(topic => access.sees(onTopic('READ', topic)) || access.sees(onTopic('WRITE', topic))))
     return {}
   const { cluster } = node.image

@@ -19,10 +19,10 @@ import { RecordFilter } from '../../topics/record-filter.ts'
 import { RecordSearch } from '../../topics/record-search.ts'
 import { fromOf } from '../../topics/records-from.ts'
 import { sampled } from '../../topics/sampling.ts'
-import { writeWithTicket } from '../../topics/ticket-write.ts'
+import { writeIdempotently } from '../../topics/ticket-write.ts'
 import { withUnstable } from '../../topics/unstable.ts'
-import type { TicketOwner } from '../../topics/write-ticket.ts'
-import { ticketText } from '../../topics/write-ticket.ts'
+import type { TokenOwner } from '../../topics/write-ticket.ts'
+import { idempotencyTokenText } from '../../topics/write-ticket.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { refuseIfForQueue } from '../queues/sends.ts'
 import { nameLeader } from './leader-hint.ts'
@@ -108,26 +108,26 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   const written =
     query.ticket === undefined
       ? await writer.write(topic, body, call.caller)
-      : await writeAndPassTicket(context, call, body, query.ticket)
+      : await writeAndPassToken(context, call, body, query.ticket)
   call.setHeader('content-type', LINES)
   nameLeader(context, call, context.node.image.topic(topic))
   return written.map(line => `${JSON.stringify(line)}\n`).join('')
 })
 
-function ticketOwnerOf({ key }: StorageContext, caller: Caller): TicketOwner | null {
+function tokenOwnerOf({ key }: StorageContext, caller: Caller): TokenOwner | null {
   return isAnonymous(caller) ? null : { principal: caller.principal, key }
 }
 
-async function writeAndPassTicket(
+async function writeAndPassToken(
   context: StorageContext,
   { params: { topic }, query, caller, setHeader }: CallOf<typeof routes.writeRecords>,
   body: Buffer,
   ticket: string,
 ): Promise<readonly WrittenLine[]> {
-  const owner = ticketOwnerOf(context, caller)
+  const owner = tokenOwnerOf(context, caller)
   const write = { topic, body, caller, owner, ticket, isFirstAttempt: query.firstAttempt === true }
-  const { written, next, isVoid } = await writeWithTicket(context.writer, write)
-  if (next !== null) setHeader(NEXT_TICKET, ticketText(next, owner))
+  const { written, next, isVoid } = await writeIdempotently(context.writer, write)
+  if (next !== null) setHeader(NEXT_TICKET, idempotencyTokenText(next, owner))
   if (isVoid) setHeader(TICKET_VOID, 'true')
   return written
 }

@@ -1,10 +1,10 @@
-import { delayIn } from 'dmq-wire/base/due-time'
+import { parseDelay } from 'dmq-wire/base/due-time'
 import { DmqError } from 'dmq-wire/base/errors'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { onStatuses } from 'dmq-wire/rest/change-needs'
 import { contentOf } from 'dmq-wire/rest/record-line'
 import type { RepeatBody, RepeatList } from 'dmq-wire/rest/schedule-schemas'
-import { type Need, onTopic } from 'dmq-wire/security/acl'
+import { onTopic, type Permission } from 'dmq-wire/security/acl'
 import { CRON_HAS_SECONDS, requireSupport } from '../../../shared/metadata/features.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -17,7 +17,7 @@ import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { hasSeconds, longStepIn } from '../../jobs/repeating/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../jobs/repeating/times/run-times.ts'
-import { noRoom, scheduleNotServed } from '../../jobs/views/faults.ts'
+import { noRoom, queueLogNotServed } from '../../jobs/views/faults.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { ownJobsOf, queueOfLog } from '../queues/own-job.ts'
 import { requireLog } from '../queues/queue-log.ts'
@@ -84,7 +84,7 @@ export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (contex
   const { isBullmq } = call.body
   // Never by its name alone: a program of `dmq-queue` may stop all repeating jobs that it does not know.
   if (isBullmq === true) return { wasRepeating: await stopScheduler(context, call, schedule) }
-  requireRight(context, call, onTopic('WRITE', schedule.name))
+  requirePermission(context, call, onTopic('WRITE', schedule.name))
   return { wasRepeating: (await change(context, call, { action: 'stop' })) !== 'missing' }
 })
 
@@ -92,14 +92,14 @@ async function stopScheduler(context: StorageContext, call: Named, schedule: Top
   const access = context.security.accessOf(call.caller)
   const queue = scheduleTargetOf(schedule)!
   for (const operation of ['READ', 'WRITE'] as const)
-    requireRight(context, call, onStatuses(access, operation, queue))
+    requirePermission(context, call, onStatuses(access, operation, queue))
   const result = await removeJobScheduler(context, schedule, call.body.name)
   if (result !== false) audit(context, call, { isBullmq: true }, result === UNKNOWN)
-  if (result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
+  if (result === UNKNOWN) throw queueLogNotServed(schedule, 'COMMIT_TIMEOUT')
   return result
 }
 
-function requireRight({ security }: StorageContext, { caller }: Named, need: Need): void {
+function requirePermission({ security }: StorageContext, { caller }: Named, need: Permission): void {
   if (caller.mechanism !== 'node' && !security.accessOf(caller).may(need)) throw refusal(caller, need)
 }
 
@@ -152,7 +152,7 @@ async function change(
   const response = await askToChange(context, { topicId: schedule.id, name, version }, change)
   const result = response === UNKNOWN ? UNKNOWN : response.result
   if (result === 'changed' || result === UNKNOWN) audit(context, call, told, result === UNKNOWN)
-  if (response === UNKNOWN || result === UNKNOWN) throw scheduleNotServed(schedule, 'COMMIT_TIMEOUT')
+  if (response === UNKNOWN || result === UNKNOWN) throw queueLogNotServed(schedule, 'COMMIT_TIMEOUT')
   if (result === 'noRoom') throw noRoom(schedule)
   if (result !== 'stale') return result
   throw new DmqError(
@@ -204,7 +204,7 @@ async function listOf(
     { topicId: schedule.id, ...page },
     found => found,
   )
-  if (list === UNKNOWN) throw scheduleNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  if (list === UNKNOWN) throw queueLogNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   return list
 }
 
@@ -237,8 +237,8 @@ function timingOf({ cron, zone, every }: RepeatBody, now: number): Timing {
     throw invalid(
       'an interval has no time zone. Leave that out, or give a cron pattern such as "0 */6 * * *"',
     )
-  const everyMs = delayIn(every!)
-  if (typeof everyMs === 'number' && everyMs >= EVERY_MS_MIN) return { everyMs }
+  const interval = parseDelay(every!)
+  if (interval.ok && interval.value >= EVERY_MS_MIN) return { everyMs: interval.value }
   throw invalid(
     `the interval is ${JSON.stringify(every)}; expected one from a second to a year, such as "5m", or 300000 for milliseconds`,
   )

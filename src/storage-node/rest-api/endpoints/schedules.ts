@@ -1,16 +1,17 @@
 import { commandLine } from 'dmq-wire/base/command-line'
-import { delayIn, dueTimeIn } from 'dmq-wire/base/due-time'
+import { parseDelay, parseDueTime } from 'dmq-wire/base/due-time'
 import { DmqError } from 'dmq-wire/base/errors'
+import { unwrap } from 'dmq-wire/base/result'
 import { SCHEDULE_VERSION } from 'dmq-wire/rest/client/move-job'
 import { contentOf } from 'dmq-wire/rest/record-line'
 import { onTopic } from 'dmq-wire/security/acl'
-import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { scheduleNotServed } from '../../jobs/views/faults.ts'
+import { queueLogNotServed } from '../../jobs/views/faults.ts'
 import { requireServing } from '../../node/serving.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 
@@ -25,7 +26,7 @@ export const handleShowSchedule = storageEndpoint(
       onlyRecords: query.onlyRecords === true,
     }
     const shown = await context.peers.askSchedule(messages.showSchedule, request, ({ schedule }) => schedule)
-    if (shown === UNKNOWN) throw scheduleNotServed(topic, 'COORDINATOR_NOT_AVAILABLE')
+    if (shown === UNKNOWN) throw queueLogNotServed(topic, 'COORDINATOR_NOT_AVAILABLE')
 
     const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
     const { count, lateMs, fault, repeating, takenIds } = shown
@@ -58,7 +59,7 @@ export const handleCancelDelayedRecords = storageEndpoint(
       { topicId: topic.id },
       done => done || null,
     )
-    if (cancelled === UNKNOWN) throw scheduleNotServed(topic, 'COMMIT_TIMEOUT')
+    if (cancelled === UNKNOWN) throw queueLogNotServed(topic, 'COMMIT_TIMEOUT')
     return cancelled
   },
 )
@@ -77,7 +78,7 @@ export const handleMoveScheduledJob = storageEndpoint(
     const response = await context.peers.askSchedule(messages.moveScheduledJob, request, found =>
       found.result === UNKNOWN ? UNKNOWN : found,
     )
-    if (response === UNKNOWN) throw scheduleNotServed(topic, 'COMMIT_TIMEOUT')
+    if (response === UNKNOWN) throw queueLogNotServed(topic, 'COMMIT_TIMEOUT')
     const { version, result } = response
     if (result === 'changed')
       throw new DmqError(
@@ -108,8 +109,8 @@ function dueAtOf(
 ): number {
   if ((deliverAt === undefined) === (delayMs === undefined))
     throw new DmqError('INVALID_REQUEST', 'give either deliverAt or delayMs')
-  const read = deliverAt === undefined ? delayIn(delayMs!) : dueTimeIn(deliverAt, now)
-  if (typeof read === 'string') throw new DmqError('INVALID_REQUEST', read)
+  const parsed = deliverAt === undefined ? parseDelay(delayMs!) : parseDueTime(deliverAt, now)
+  const read = unwrap(parsed, message => new DmqError('INVALID_REQUEST', message))
   // A stored time before 1973 would be taken for seconds.
   return deliverAt === undefined ? now + read : Math.max(now, read)
 }
@@ -121,7 +122,7 @@ export function scheduleOf(context: StorageContext, name: string): Topic {
   if (scheduleTargetOf(topic) === null)
     throw new DmqError(
       'INVALID_TOPIC',
-      `${name} is not a schedule: it has no ${SCHEDULE_TARGET}. The schedule of a queue with this name is ${scheduleNameOf(name)}`,
+      `${name} is not a schedule: it has no ${SCHEDULE_TARGET}. The schedule of a queue with this name is ${queueLogNameOf(name)}`,
     )
   if (topic.config[COPY_OF])
     throw new DmqError(

@@ -8,9 +8,9 @@ export const handleStorageStatus = storageEndpoint(routes.storageStatus, ({ node
   const summary = node.summary()
   if (query.partitions === false) return summary
 
-  const held = { brokerId, logOf }
+  const hosted = { brokerId, logOf }
   const isPaged = query.limit !== undefined || query.after !== undefined
   return isPaged
-    ? { ...summary, ...pageOf(image, held, query) }
-    : new TextParts(statusText(summary, image, held))
+    ? { ...summary, ...pageOf(image, hosted, query) }
+    : new TextParts(statusText(summary, image, hosted))
 })

@@ -44,10 +44,10 @@ export const handleAbortCoordinatedTransaction = storageEndpoint(
 export const handleResolveLedTransaction = storageEndpoint(
   routes.resolveLedTransaction,
   async (context, { params: { name, id, firstOffset }, body }) => {
-    const held = ledHere(context, { topic: name, partition: id })
-    if (held === null) throw unavailable(`this node does not lead ${name}-${id} now`)
+    const hosted = ledHere(context, { topic: name, partition: id })
+    if (hosted === null) throw unavailable(`this node does not lead ${name}-${id} now`)
 
-    const lost = context.coordinators.lostTransactions.in(held)
+    const lost = context.coordinators.lostTransactions.in(hosted)
     const transaction = lost.find(({ first }) => first === firstOffset)
     if (transaction === undefined) {
       const others =

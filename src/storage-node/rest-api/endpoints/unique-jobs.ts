@@ -1,4 +1,4 @@
-import { delayIn, dueTimeIn } from 'dmq-wire/base/due-time'
+import { parseDelay, parseDueTime } from 'dmq-wire/base/due-time'
 import { idRuleOf } from 'dmq-wire/rest/id-rule'
 import type { ChangeError, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import type { UniqueJob, UniqueResult } from 'dmq-wire/rest/schedule-schemas'
@@ -61,7 +61,7 @@ function changeOf({
   deliverAt,
 }: UniqueJob): { readonly add: ChangeOf<'add'> } | ChangeError {
   const rule = idRuleOf({ id, unique: `${unique}` })
-  if (typeof rule === 'string') return { code: 'INVALID_REQUEST', message: rule }
+  if (!rule.ok) return { code: 'INVALID_REQUEST', message: rule.error }
   if (id.length > STATUS_LIMITS.idLength)
     return {
       code: 'INVALID_REQUEST',
@@ -69,8 +69,8 @@ function changeOf({
     }
   if (delayMs !== undefined && deliverAt !== undefined)
     return { code: 'INVALID_REQUEST', message: 'give either deliverAt or delayMs' }
-  const time = deliverAt === undefined ? delayIn(`${delayMs ?? 0}`) : dueTimeIn(deliverAt)
-  if (typeof time === 'string') return { code: 'INVALID_REQUEST', message: time }
-  const due = deliverAt === undefined ? { delayMs: time } : { deliverAt: time }
-  return { add: { id, key, value, headers, ...due, ...rule } as ChangeOf<'add'> }
+  const time = deliverAt === undefined ? parseDelay(`${delayMs ?? 0}`) : parseDueTime(deliverAt)
+  if (!time.ok) return { code: 'INVALID_REQUEST', message: time.error }
+  const due = deliverAt === undefined ? { delayMs: time.value } : { deliverAt: time.value }
+  return { add: { id, key, value, headers, ...due, ...rule.value } as ChangeOf<'add'> }
 }

@@ -10,7 +10,7 @@ import { onTopic } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { isOutputOf } from '../../../shared/metadata/queue-outputs.ts'
-import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../../shared/metadata/schemas-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -80,7 +80,7 @@ export class EventChecks {
     if (fault !== null) throw fault
     const { image, brokerId, controller } = this.#context.node
     const topic = image.topic(name)!
-    const log = image.topic(scheduleNameOf(this.#queue))
+    const log = image.topic(queueLogNameOf(this.#queue))
     if (!isOutputOf(log?.config ?? {}, name) && !(await controller.recordOutput(this.#queue, name)))
       throw new DmqError('COORDINATOR_NOT_AVAILABLE', 'no controller answers')
     const config = image.configOf(topic, brokerId)

@@ -1,7 +1,7 @@
 // What the asked node checks of a flow, since it knows all queues. Nothing of a flow that fails here is stored.
 
 import { commandLine } from 'dmq-wire/base/command-line'
-import { needsOfKind } from 'dmq-wire/rest/change-needs'
+import { permissionsForKind } from 'dmq-wire/rest/change-needs'
 import { flowFault } from 'dmq-wire/rest/flow-limits'
 import type { Change, ChangeError } from 'dmq-wire/rest/job-change-schemas'
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
@@ -88,6 +88,6 @@ export function reachOf({ security, node }: StorageContext, caller: Caller): Rea
   const known = image.topicNames.flatMap(name => scheduleTargetOf(image.topic(name)!) ?? [])
   const deleted = (image.cluster.deletions ?? []).flatMap(one => ('queue' in one ? one.queue : []))
   return [...new Set([...known, ...deleted])].filter(queue =>
-    needsOfKind(access, queue, 'operate').every(need => access.sees(need)),
+    permissionsForKind(access, queue, 'operate').every(need => access.sees(need)),
   )
 }

@@ -2,7 +2,7 @@
 
 import { commandLine } from 'dmq-wire/base/command-line'
 import { DmqError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { onStatuses } from 'dmq-wire/rest/change-needs'
 import type { Phase } from 'dmq-wire/rest/job-phases'
 import { groupIn, type NamesGroup } from 'dmq-wire/rest/named-path'
@@ -50,7 +50,7 @@ export function visiblePhases(
 ): readonly Phase[] {
   const sees = (topic: string | null): boolean =>
     topic !== null && security.accessOf(caller).sees(onTopic('DESCRIBE', topic))
-  return sees(scheduleNameOf(name))
+  return sees(queueLogNameOf(name))
     ? phases
     : phases.filter(phase => phase === 'dead' && sees(rules.letterTopic))
 }
@@ -65,7 +65,7 @@ export function requireSearch(
   const searched = new Set(
     phases.flatMap(phase => {
       if (phase === 'dead') return [rules.letterTopic ?? topicName]
-      return phase === 'running' ? [topicName] : [topicName, scheduleNameOf(name)]
+      return phase === 'running' ? [topicName] : [topicName, queueLogNameOf(name)]
     }),
   )
   const needs = Array.from(searched, topic => onTopic('READ', topic))
@@ -75,7 +75,7 @@ export function requireSearch(
 
 /** Returns the topic whose readers may see a job. Workers may read the queue's topic, and so the jobs that have been handed out. */
 function guardOf({ name, topicName }: QueueJobs, { status }: FoundJob): string {
-  return status.position === null ? scheduleNameOf(name) : topicName
+  return status.position === null ? queueLogNameOf(name) : topicName
 }
 
 /** Nobody has named a job in a list, so its id is a part of its content. A finished job is no longer for the workers of its topic. */
@@ -88,7 +88,7 @@ export function listedJob(
   const keeper =
     found.phase === 'dead'
       ? queue.rules.letterTopic
-      : found.phase === 'completed' && scheduleNameOf(queue.name)
+      : found.phase === 'completed' && queueLogNameOf(queue.name)
   const guard = keeper || guardOf(queue, found)
   const job = visibleJob(context, caller, queue, found, guard)
   const access = context.security.accessOf(caller)
@@ -107,7 +107,7 @@ export function visibleJob(
   guard = guardOf(queue, found),
 ): FoundJob {
   const access = security.accessOf(caller)
-  const status = access.sees(onTopic('READ', scheduleNameOf(queue.name)))
+  const status = access.sees(onTopic('READ', queueLogNameOf(queue.name)))
     ? found.status
     : bareStatus(found.status)
   const read = onTopic('READ', guard)

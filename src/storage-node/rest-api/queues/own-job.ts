@@ -1,5 +1,5 @@
 import { DmqError } from 'dmq-wire/base/errors'
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { UniqueJob } from 'dmq-wire/rest/schedule-schemas'
@@ -62,6 +62,6 @@ export function queueOfLog(log: Topic, named: string | undefined): string {
   if (named === undefined || named === queue) return queue
   throw new DmqError(
     'INVALID_REQUEST',
-    `${log.name} has only the jobs of ${queue}. Those of the queue ${named} are in ${scheduleNameOf(named)}: name that, or upgrade dmq-queue`,
+    `${log.name} has only the jobs of ${queue}. Those of the queue ${named} are in ${queueLogNameOf(named)}: name that, or upgrade dmq-queue`,
   )
 }

@@ -1,7 +1,7 @@
 // A worker's request for the jobs of one queue, or of several in their order.
 
 import type { ReceivedJob } from 'dmq-wire/rest/job-schemas'
-import { type Need, onGroup, onTopic } from 'dmq-wire/security/acl'
+import { onGroup, onTopic, type Permission } from 'dmq-wire/security/acl'
 import { Ending } from '../../../shared/base/end-signal.ts'
 import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
@@ -11,7 +11,7 @@ import { statusesNotServed } from '../../jobs/views/faults.ts'
 import { requireInTouch } from '../../jobs/workers/cut-off.ts'
 import type { StorageContext } from '../context.ts'
 import { awaitQuota } from '../endpoints/quota.ts'
-import { requireRights } from './acknowledge.ts'
+import { requirePermissions } from './acknowledge.ts'
 import { type DirectLook, DirectLooks } from './handed-out.ts'
 import type { AskedQueue, ReceiveAsked, Received, Reception } from './reception.ts'
 
@@ -34,7 +34,7 @@ export async function receive(
   const held = awaitQuota(client, fetch, call, brokerId => brokerId === node.brokerId)
   if (held !== null) await held
   const left = call.ended ?? call.left?.()
-  const needs: Need[] = []
+  const needs: Permission[] = []
   for (const { group, topic } of queues) needs.push(onGroup('READ', group), onTopic('READ', topic.name))
   const reception: Reception = {
     context,
@@ -43,7 +43,7 @@ export async function receive(
     began: clock.monotonic(),
     left: left ?? new Ending(),
     stream,
-    checkRights: () => requireRights(context, caller, needs),
+    checkRights: () => requirePermissions(context, caller, needs),
     count(group, bytes) {
       client.countFetched(bytes)
       if (left !== undefined) receiver.unsent.add(group, stream, bytes, left)

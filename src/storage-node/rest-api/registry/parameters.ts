@@ -49,7 +49,7 @@ export function versionIn({ version }: { readonly version: string }): number | '
 }
 
 /** Clients send 0 or -1 for an id or a version that they leave to the registry. */
-export function registrationIn(call: {
+export function parseRegistration(call: {
   readonly params: { readonly subject: string }
   readonly query: RegistryQuery
   readonly body: SchemaBody

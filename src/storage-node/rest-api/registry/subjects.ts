@@ -13,15 +13,15 @@ import type { Candidate } from '../../registry/matcher.ts'
 import { completed, registered, requireFlawless } from '../../registry/register.ts'
 import type { Registry } from '../../registry/registry.ts'
 import { storageEndpoint } from '../context.ts'
-import { isSet, registrationIn, subjectIn, versionIn, wantsDeleted } from './parameters.ts'
+import { isSet, parseRegistration, subjectIn, versionIn, wantsDeleted } from './parameters.ts'
 import { formatted } from './reads.ts'
 
 export const SUBJECTS = [
   storageEndpoint(routes.registerSchema, async (context, call) =>
-    formatted(context, await context.registry.register(registrationIn(call)), formatOf(call)),
+    formatted(context, await context.registry.register(parseRegistration(call)), formatOf(call)),
   ),
   storageEndpoint(routes.lookUpSchema, async (context, call) => {
-    const given = registrationIn(call)
+    const given = parseRegistration(call)
     const state = await context.registry.current()
     const versions = state.subjects.existing(given.subject, wantsDeleted(call.query))
     const wanted = { ...completed(state.subjects, given), id: undefined, version: undefined }
@@ -72,7 +72,7 @@ async function verdict(
   call: Call<{ subject: string }, RegistryQuery, SchemaBody>,
   earlier: readonly SchemaVersion[],
 ): Promise<{ is_compatible: boolean; messages?: string[] }> {
-  const { subject, content, normalize } = completed(state.subjects, registrationIn(call))
+  const { subject, content, normalize } = completed(state.subjects, parseRegistration(call))
   let candidate: Candidate
   try {
     candidate = await state.matcher.candidate(subject, content, normalize)

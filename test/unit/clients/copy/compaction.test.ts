@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FolderSource } from '../../../../src/clients/copy/folder/folder-source.ts'
-import { scheduleTopicConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
 import { recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 import { keyOf } from '../../../../src/storage-node/jobs/log/job-keys.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
@@ -13,7 +13,7 @@ const TOMBSTONE_MS = 100
 /** A schedule whose cluster never compacts, and its backup. */
 class Schedule {
   readonly source = Object.assign(new OneTopic(), {
-    config: { ...scheduleTopicConfig('jobs'), 'delete.retention.ms': `${TOMBSTONE_MS}` },
+    config: { ...queueLogConfig('jobs'), 'delete.retention.ms': `${TOMBSTONE_MS}` },
   })
   readonly disk = new MemoryDisk()
   now = 0

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Read, Source, SourceTopic, Wanted } from '../../../../src/clients/copy/ends.ts'
 import { Later } from '../../../../src/clients/copy/patience.ts'
-import { scheduleTopicConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../../src/shared/metadata/schedule-topic.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { backUp, copied, folderOn, newCopy, OneTopic, saved, verified } from './scene.ts'
 
@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000
 /** The schedule `t`, which has only tombstones, and its target `jobs`. */
 class Firing implements Source {
   readonly isCluster = true
-  readonly schedule = Object.assign(new OneTopic(), { config: scheduleTopicConfig('jobs') })
+  readonly schedule = Object.assign(new OneTopic(), { config: queueLogConfig('jobs') })
   readonly jobs = new OneTopic()
   /** True: a job is delivered in the middle of each look, and before each read. */
   isBusy = false
@@ -92,7 +92,7 @@ test('a schedule waits for a topic to which its jobs publish, and for no other',
     ['jobs-2', 1],
   ] as const) {
     const source = new Firing().fire()
-    source.schedule.config = { ...scheduleTopicConfig('other'), 'dmq.queue.outputs': outputs }
+    source.schedule.config = { ...queueLogConfig('other'), 'dmq.queue.outputs': outputs }
     source.jobs.stable = 0
     const { target, seen } = await watchedTarget()
     await copied(source, target, { timeoutMs: 1_000 })
@@ -102,7 +102,7 @@ test('a schedule waits for a topic to which its jobs publish, and for no other',
 
 test('a copy that is under way learns of a new topic to which jobs publish before it takes those jobs', async () => {
   const source = new Firing().fire()
-  source.schedule.config = scheduleTopicConfig('other')
+  source.schedule.config = queueLogConfig('other')
   const { target, seen } = await watchedTarget()
   const copy = newCopy(source, target, { timeoutMs: 1_000 })
   await copy.plan()
@@ -132,7 +132,7 @@ test('a schedule waits for a transaction that is open in its target, up to the t
 
 test('a backup drops the jobs whose tombstones it may have missed, and those that were purged', async () => {
   const disk = new MemoryDisk()
-  const source = Object.assign(new OneTopic(), { config: scheduleTopicConfig('jobs') })
+  const source = Object.assign(new OneTopic(), { config: queueLogConfig('jobs') })
   const savedAfter = async (hours: number) => {
     const { faults } = await backUp(source, disk, { now: () => hours * HOUR_MS })
     assert.deepEqual([faults, (await verified(disk)).faults], [[], []])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { PeerAdmission } from '../../../../src/metadata-node/consensus/peer-admission.ts'
-import { Strangers } from '../../../../src/shared/base/strangers.ts'
+import { ForeignNodes } from '../../../../src/shared/base/foreign-nodes.ts'
 import type { Network, PeerProcess } from '../../../../src/shared/io/network.ts'
 
 const ORIGINAL = { incarnationId: 'original', directoryUuid: 'disk' }
@@ -13,7 +13,7 @@ class Bench {
   /** Processes by host. */
   readonly running = new Map<string, PeerProcess>()
   readonly probed: string[] = []
-  readonly strangers = new Strangers(Date.now, () => {})
+  readonly strangers = new ForeignNodes(Date.now, () => {})
   linked: PeerProcess | undefined
   linkFault: string | null = null
   readonly #network: Network = {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { StrangersMemory } from '../../../../src/shared/io/request-memory.ts'
+import { UnauthenticatedMemory } from '../../../../src/shared/io/request-memory.ts'
 
 test('strangers of all addresses share 8 MiB, beyond which only requests of up to 2 KiB do not wait', () => {
-  const memory = new StrangersMemory()
+  const memory = new UnauthenticatedMemory()
   const granted: number[] = []
   const ask = (bytes: number, address: string) => {
     const claim = memory.claim(bytes, address)

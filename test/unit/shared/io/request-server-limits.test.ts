@@ -18,7 +18,7 @@ test('a request of more than 64 KiB closes the connection of a client that has n
     {
       requestBytesMax: 100_000,
       memoryBytesMax: 1_000_000,
-      isStranger: () => true,
+      isUnauthenticated: () => true,
       onClosing: ({ reason }) => reasons.push(reason),
     },
     nodeClock,

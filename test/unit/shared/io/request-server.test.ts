@@ -188,7 +188,7 @@ test('strangers have a budget of their own, and one address a part of it', async
       if (bytes.toString() === 'login') from.admit!()
       return [bytes.subarray(0, 5)]
     },
-    { requestBytesMax: 100_000, memoryBytesMax: 200_000, isStranger: () => true },
+    { requestBytesMax: 100_000, memoryBytesMax: 200_000, isUnauthenticated: () => true },
   )
   const strangers = Array.from({ length: 100 }, () => connect(port, '127.0.0.1'))
   for (const one of strangers) one.write(request('x'.repeat(65_536)).subarray(0, 1_000))
@@ -536,7 +536,7 @@ async function serveOnCue(options: Options) {
 
 for (const [reason, options, limitMs] of [
   ['idle', {}, 600_000],
-  ['login', { isStranger: () => true }, 30_000],
+  ['login', { isUnauthenticated: () => true }, 30_000],
 ] as const)
   test(`closing for '${reason}': the time for which a client waits for an answer does not count`, async () => {
     await using served = await serveOnCue(options)

@@ -11,14 +11,14 @@ const NO_CERTIFICATES = { current: { options: {} }, onReload() {} } as unknown a
 test('TLS: unfinished handshakes are closed only if the server is full or their time is over, each with its reason', t => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const reasons: string[] = []
-  const hasRoom = mock.fn(() => true)
+  const hasCapacity = mock.fn(() => true)
   const acceptor = new TlsAcceptor(
     {
       certificates: NO_CERTIFICATES,
       clientAuth: 'none',
       policy: {},
       takesPlain: false,
-      hasRoom,
+      hasCapacity,
       onClosing: ({ reason }) => reasons.push(reason),
     },
     () => {},
@@ -29,7 +29,7 @@ test('TLS: unfinished handshakes are closed only if the server is full or their 
   for (const socket of crowd) acceptor.take(socket)
   assert.equal(acceptor.unfinished, CROWD)
 
-  hasRoom.mock.mockImplementation(() => false)
+  hasCapacity.mock.mockImplementation(() => false)
   acceptor.take(newcomer!)
   assert.deepEqual([crowd[0]!.destroyed, reasons.splice(0)], [true, ['too_many']])
 

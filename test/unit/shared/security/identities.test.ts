@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { onTopic } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
 import { Image } from '../../../../src/shared/metadata/image.ts'
-import { groupRolesIn } from '../../../../src/shared/security/group-roles.ts'
+import { parseGroupRoles } from '../../../../src/shared/security/group-roles.ts'
 import { identityIn } from '../../../../src/shared/security/issuer-claims.ts'
 import { LoginBrake } from '../../../../src/shared/security/login-brake.ts'
 import { SECURE } from '../../../../src/shared/security/mode.ts'
@@ -242,13 +242,13 @@ test("claims: only mapped groups give roles, and these count beside the user's o
   const rules = {
     userClaim: 'email',
     groupsClaim: 'realm.groups',
-    groupRoles: groupRolesIn('cn=ops=operator, cn=ops=readers,x=admin'),
+    groupRoles: parseGroupRoles('cn=ops=operator, cn=ops=readers,x=admin'),
   }
   const identity = identityIn({ email: 'ada@example.org', realm: { groups: ['cn=ops', 'admin', 7] } }, rules)
   assert.deepEqual(identity, { name: 'ada@example.org', roles: ['operator', 'readers'] })
   assert.throws(() => identityIn({ email: 'a', email_verified: false }, rules), /not verified/)
   assert.throws(() => identityIn({ sub: 'a' }, rules), /no claim email/)
-  assert.throws(() => groupRolesIn('platform'), /expected GROUP=ROLE/)
+  assert.throws(() => parseGroupRoles('platform'), /expected GROUP=ROLE/)
 
   const { scene, authenticator } = sceneWith()
   scene.set(SECURE)

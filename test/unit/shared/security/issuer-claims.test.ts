@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { groupRolesIn } from '../../../../src/shared/security/group-roles.ts'
+import { parseGroupRoles } from '../../../../src/shared/security/group-roles.ts'
 import { domainFault, groupsText, missingGroupsFault } from '../../../../src/shared/security/issuer-claims.ts'
 
-const rules = { userClaim: 'sub', groupsClaim: 'groups', groupRoles: groupRolesIn('ops=admin') }
+const rules = { userClaim: 'sub', groupsClaim: 'groups', groupRoles: parseGroupRoles('ops=admin') }
 
 test('group roles: an LDAP name stays whole, and quotes keep any other name whole', () => {
   for (const [text, expected] of [
@@ -23,16 +23,16 @@ test('group roles: an LDAP name stays whole, and quotes keep any other name whol
     ],
     ['', {}],
   ] as const)
-    assert.deepEqual(Object.fromEntries(groupRolesIn(text)), expected, text)
+    assert.deepEqual(Object.fromEntries(parseGroupRoles(text)), expected, text)
 })
 
 test('group roles: what has two readings, or no role, is refused', () => {
   assert.throws(
-    () => groupRolesIn('CN=Ops,team=eu,DC=example=admin'),
+    () => parseGroupRoles('CN=Ops,team=eu,DC=example=admin'),
     /may be one LDAP name, or several groups/,
   )
-  assert.throws(() => groupRolesIn('CN=Ops,DC=example'), /an LDAP name without a role/)
-  assert.throws(() => groupRolesIn('Sales, EMEA=viewer'), /got "Sales". Put a group with commas in quotes/)
+  assert.throws(() => parseGroupRoles('CN=Ops,DC=example'), /an LDAP name without a role/)
+  assert.throws(() => parseGroupRoles('Sales, EMEA=viewer'), /got "Sales". Put a group with commas in quotes/)
 })
 
 test("groups that were left out: both of Entra ID's marks count, but only where groups give roles", () => {

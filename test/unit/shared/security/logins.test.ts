@@ -4,8 +4,12 @@ import { test } from 'node:test'
 import type { Caller } from 'dmq-wire/security/caller'
 import { anonymousAt, userAt } from 'dmq-wire/security/caller'
 import { ClusterKey } from '../../../../src/shared/io/cluster-key.ts'
-import { commonNameIn, nodesIn, principalMapper } from '../../../../src/shared/security/certificate-names.ts'
-import { claimIn } from '../../../../src/shared/security/node-claim.ts'
+import {
+  nodesIn,
+  parseCommonName,
+  principalMapper,
+} from '../../../../src/shared/security/certificate-names.ts'
+import { parseClaim } from '../../../../src/shared/security/node-claim.ts'
 import { credentialsOf, Passwords } from '../../../../src/shared/security/passwords.ts'
 import { bearerMessage, plainMessage } from '../../../../src/shared/security/sasl-messages.ts'
 import {
@@ -14,7 +18,7 @@ import {
   ScramExchange,
   scramCredential,
 } from '../../../../src/shared/security/scram.ts'
-import { tokenIn } from '../../../../src/shared/security/tokens.ts'
+import { parseToken } from '../../../../src/shared/security/tokens.ts'
 import fc from '../../../harness/fast-check.ts'
 import { scramClient } from '../../../harness/kafka/sasl-client.ts'
 import { ORIGIN, SecurityScene } from './scene.ts'
@@ -159,7 +163,7 @@ test('the names in a certificate cannot be forged by what a name holds', () => {
     'OU=a + CN=b',
     'O=a \\+ CN=admin',
   ]
-  assert.deepEqual(subjects.map(commonNameIn), ['billing', 'a, b', null, null, null, 'b', null])
+  assert.deepEqual(subjects.map(parseCommonName), ['billing', 'a, b', null, null, null, 'b', null])
   assert.equal(principalMapper(null)({ subject: 'CN=admin', altNames: 'URI:dmq://storage/101' }), null)
 })
 
@@ -226,11 +230,11 @@ test('what a stranger can send is parsed or refused, and nothing else happens', 
       ),
     plain: text => plainMessage(Buffer.from(text)),
     bearer: text => bearerMessage(Buffer.from(text)),
-    token: text => assert.equal(tokenIn(text), null),
-    claim: text => assert.equal(claimIn(text, 'GET', '/', key), null),
+    token: text => assert.equal(parseToken(text), null),
+    claim: text => assert.equal(parseClaim(text, 'GET', '/', key), null),
     names: text => [
       nodesIn({ altNames: text }),
-      commonNameIn(text),
+      parseCommonName(text),
       mapper({ subject: text.slice(0, 500), altNames: '' }),
     ],
   }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isPrivate } from 'dmq-wire/security/caller'
-import { behindProxies, trustedProxiesIn } from '../../../../src/shared/security/trusted-proxies.ts'
+import { behindProxies, parseTrustedProxies } from '../../../../src/shared/security/trusted-proxies.ts'
 
-const PROXIES = trustedProxiesIn('10.1.0.0/16, ::1,127.0.0.1')
+const PROXIES = parseTrustedProxies('10.1.0.0/16, ::1,127.0.0.1')
 const originOf = (address: string, header: string) =>
   behindProxies({ listener: 'REST', address, isEncrypted: false }, header, PROXIES)
 
@@ -31,5 +31,5 @@ test('X-Forwarded-For: the socket alone decides whether a password may travel wi
 
 test('trusted proxies: a name or a wildcard is refused', () => {
   for (const text of ['*', 'ingress.test', '10.0.0.0/33'])
-    assert.throws(() => trustedProxiesIn(text), /expected IP addresses, or networks/)
+    assert.throws(() => parseTrustedProxies(text), /expected IP addresses, or networks/)
 })

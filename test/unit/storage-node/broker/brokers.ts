@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { httpUrl } from 'dmq-wire/base/node-address'
-import { Strangers } from '../../../../src/shared/base/strangers.ts'
+import { ForeignNodes } from '../../../../src/shared/base/foreign-nodes.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { DialEvents, Hello, Session } from '../../../../src/shared/io/session.ts'
 import { Broker } from '../../../../src/storage-node/broker/broker.ts'
 import { KeptLogs } from '../../../../src/storage-node/broker/cleanup/kept-logs.ts'
 import type { ClusterView } from '../../../../src/storage-node/broker/cluster-view.ts'
-import { type HeldPartition, heldOf } from '../../../../src/storage-node/broker/held-partition.ts'
+import { type HostedPartition, hostedOf } from '../../../../src/storage-node/broker/hosted-partition.ts'
 import type { BrokerLimits } from '../../../../src/storage-node/broker/limits.ts'
 import type { LocalPartition } from '../../../../src/storage-node/broker/local-partition.ts'
 import { DeletedLogs } from '../../../../src/storage-node/broker/restores/deleted-logs.ts'
@@ -27,8 +27,8 @@ export async function until(what: () => string, isSo: () => boolean): Promise<vo
 }
 
 /** Appends a batch at a leader, however few replicas are in sync. Returns its offset. */
-export function appendTo(held: LocalPartition, batch: Buffer): number {
-  const result = held.appendAsLeader(batch, { needsMinIsr: false })
+export function appendTo(hosted: LocalPartition, batch: Buffer): number {
+  const result = hosted.appendAsLeader(batch, { needsMinIsr: false })
   assert.ok(result.kind === 'appended', result.kind)
   return result.baseOffset
 }
@@ -42,7 +42,7 @@ export class Brokers {
   /** The free space of the first broker. */
   readonly spaceOfFirst = {
     writeFault: null as string | null,
-    roomForCompaction: Number.POSITIVE_INFINITY,
+    spaceForCompaction: Number.POSITIVE_INFINITY,
     hasReserveFor: () => false,
   }
   /** Errors that occurred while records were copied. */
@@ -50,10 +50,10 @@ export class Brokers {
   /** Ids of brokers that supplied records which a disk had lost. */
   readonly repaired: number[] = []
   /** Ids of brokers that have discarded a stale log. */
-  readonly copiedAnew: number[] = []
+  readonly copiedAgain: number[] = []
   /** Awaited before the broker `to` gets an answer of another one. */
   answering: (to: number) => Promise<void> = async () => {}
-  readonly strangers = new Strangers(Date.now, () => {})
+  readonly strangers = new ForeignNodes(Date.now, () => {})
   /** {@link ClusterView.recoveryEpoch} */
   recoveryEpoch = 0
   /** Set for the next change of the metadata if it goes back in time without a recovery. */
@@ -131,7 +131,7 @@ export class Brokers {
         follows: ignored,
         leaderLost: ({ reason }) => this.faults.push(reason),
         cut: ignored,
-        copiedAnew: () => this.copiedAnew.push(brokerId),
+        copiedAgain: () => this.copiedAgain.push(brokerId),
         notCopied: ({ reason }) => this.faults.push(reason),
       },
     })
@@ -213,8 +213,8 @@ export class Brokers {
     return this.#records.get(brokerId)!
   }
 
-  held(brokerId: number, topic = 't', partition = 0): HeldPartition {
-    return heldOf(this.broker(brokerId).held(this.machine.image.topic(topic)!.id, partition)!)
+  hosted(brokerId: number, topic = 't', partition = 0): HostedPartition {
+    return hostedOf(this.broker(brokerId).hosted(this.machine.image.topic(topic)!.id, partition)!)
   }
 
   #dial(url: string, hello: Hello, { opened, closed }: DialEvents): { close(reason: string): void } {

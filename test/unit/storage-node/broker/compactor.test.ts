@@ -44,7 +44,7 @@ test('compaction rests as long as it has worked, and not for every batch', async
     clusterView: {
       image: { topicById: () => topic, cluster: { features: {} }, configOf: () => topic.config },
     },
-    held: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],
+    hosted: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],
   } as unknown as CompactorParts)
   await compactor.runDueWork()
   compactor.stop()

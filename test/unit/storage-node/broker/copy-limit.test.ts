@@ -26,14 +26,14 @@ test('moves copy no more than they may, of one leader and to one follower, and h
     brokers.createTopic(`moved-from-${leader}`, 1, {}, [leader])
     brokers.createTopic(`followed-from-${leader}`, 1, {}, [leader, 3])
     await brokers.start(leader)
-    const moved = brokers.held(leader, `moved-from-${leader}`)
+    const moved = brokers.hosted(leader, `moved-from-${leader}`)
     for (let i = 0; i < PIECES; i++) appendTo(moved, Buffer.from(PIECE))
     await until(
       () => 'it is committed',
       () => moved.highWatermark === PIECES,
     )
   }
-  const copied = (): number[] => [1, 2].map(leader => brokers.held(3, `moved-from-${leader}`).end)
+  const copied = (): number[] => [1, 2].map(leader => brokers.hosted(3, `moved-from-${leader}`).end)
   const areCopied = (...ends: number[]): Promise<void> =>
     until(
       () => `${ends} pieces are copied, not ${copied()}\n${brokers.faults.join('\n')}`,
@@ -43,11 +43,11 @@ test('moves copy no more than they may, of one leader and to one follower, and h
   const othersAreCopied = async (): Promise<void> => {
     for (let i = 0; i < 4 * PIECES; i++)
       for (const leader of [1, 2]) {
-        const { end } = brokers.held(leader, `followed-from-${leader}`)
-        appendTo(brokers.held(leader, `followed-from-${leader}`), batchOf())
+        const { end } = brokers.hosted(leader, `followed-from-${leader}`)
+        appendTo(brokers.hosted(leader, `followed-from-${leader}`), batchOf())
         await until(
           () => `${end + 1} other batches are copied from ${leader}`,
-          () => brokers.held(3, `followed-from-${leader}`).durableEnd === end + 1,
+          () => brokers.hosted(3, `followed-from-${leader}`).durableEnd === end + 1,
         )
       }
   }
@@ -116,7 +116,7 @@ test('fetches that a leader reads for at the same time share its limit', async (
   brokers.createTopic('t', 1, {}, [1])
   brokers.createTopic('followed', 1, {}, [1, 2, 3])
   for (const brokerId of [1, 2, 3]) await brokers.start(brokerId)
-  const moved = brokers.held(1)
+  const moved = brokers.hosted(1)
   for (let i = 0; i < PIECES; i++) appendTo(moved, Buffer.from(PIECE))
   await until(
     () => 'it is committed',
@@ -138,12 +138,12 @@ test('fetches that a leader reads for at the same time share its limit', async (
   machine.accept({ type: 'AlterReplicasCommand', cause: 'MANUAL', changes })
   brokers.changed()
 
-  const copied = (): number => brokers.held(2).end + brokers.held(3).end
+  const copied = (): number => brokers.hosted(2).end + brokers.hosted(3).end
   await until(
     () => 'a piece is copied',
     () => copied() > 0,
   )
-  const followed = brokers.held(1, 'followed')
+  const followed = brokers.hosted(1, 'followed')
   for (let i = 0; i < PIECES; i++) {
     appendTo(followed, batchOf())
     await until(
@@ -187,10 +187,10 @@ test('a throttled move takes no larger answers than a member of the ISR', async 
   brokers.limits = { fetchPartitionBytes: batchOf().length }
   brokers.createTopic('t', 1, {}, [1])
   await brokers.start(1)
-  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf())
+  for (let i = 0; i < 10; i++) appendTo(brokers.hosted(1), batchOf())
   await until(
     () => 'it is committed',
-    () => brokers.held(1).highWatermark === brokers.held(1).end,
+    () => brokers.hosted(1).highWatermark === brokers.hosted(1).end,
   )
 
   machine.accept({ type: 'ThrottleMovesCommand', moveBytesPerSecond: 1 })
@@ -202,7 +202,7 @@ test('a throttled move takes no larger answers than a member of the ISR', async 
   await brokers.start(2)
   await until(
     () => 'the first answer is copied',
-    () => brokers.held(2).end > 0,
+    () => brokers.hosted(2).end > 0,
   )
-  assert.equal(brokers.held(2).end, 1)
+  assert.equal(brokers.hosted(2).end, 1)
 })

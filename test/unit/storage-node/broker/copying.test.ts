@@ -13,11 +13,11 @@ import { appendTo, Brokers, until } from './brokers.ts'
 const LARGE = batchOf({ payload: 'x'.repeat(900) })
 
 async function written(brokers: Brokers, batches: number, partition = 0): Promise<void> {
-  for (let i = 0; i < batches; i++) appendTo(brokers.held(1, 't', partition), Buffer.from(LARGE))
+  for (let i = 0; i < batches; i++) appendTo(brokers.hosted(1, 't', partition), Buffer.from(LARGE))
 }
 
 async function copied(brokers: Brokers, partition = 0): Promise<void> {
-  const [leader, follower] = [brokers.held(1, 't', partition), brokers.held(2, 't', partition)]
+  const [leader, follower] = [brokers.hosted(1, 't', partition), brokers.hosted(2, 't', partition)]
   await until(
     () =>
       `the follower has all: ${follower.start} to ${follower.end}, not ${leader.start} to ${leader.end}\n${brokers.faults.join('\n')}`,
@@ -30,15 +30,15 @@ test('a log that begins inside a batch is copied: batches are kept whole', async
   await using brokers = new Brokers()
   brokers.createTopic('t')
   await brokers.start(1)
-  for (let i = 0; i < 3; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
+  for (let i = 0; i < 3; i++) appendTo(brokers.hosted(1), batchOf({ count: 10 }))
   await until(
     () => 'it is committed alone',
-    () => brokers.held(1).durableEnd === 30,
+    () => brokers.hosted(1).durableEnd === 30,
   )
-  await brokers.held(1).deleteBefore(5)
+  await brokers.hosted(1).deleteBefore(5)
   await brokers.start(2)
   await copied(brokers)
-  assert.equal(brokers.held(2).start, 5)
+  assert.equal(brokers.hosted(2).start, 5)
 })
 
 test('a follower that kept nothing but its place has nothing in common with a leader that began anew', async () => {
@@ -46,21 +46,21 @@ test('a follower that kept nothing but its place has nothing in common with a le
   brokers.createTopic('t')
   await brokers.start(1)
   await brokers.start(2)
-  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
+  for (let i = 0; i < 10; i++) appendTo(brokers.hosted(1), batchOf({ count: 10 }))
   await copied(brokers)
-  await brokers.held(1).deleteBefore(100)
+  await brokers.hosted(1).deleteBefore(100)
   await copied(brokers)
-  assert.equal(brokers.held(2).start, 100)
+  assert.equal(brokers.hosted(2).start, 100)
 
   brokers.setStatus(2, 'OFFLINE')
   // Broker 1 comes back with an empty disk, and leads since nobody else can.
   brokers.machine.setStatus(1, 'OFFLINE')
   brokers.machine.setStatus(1, 'ONLINE')
   await brokers.start(1, asyncDisk(new MemoryDisk()))
-  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.hosted(1), batchOf({ count: 10 }))
   brokers.setStatus(2, 'ONLINE')
   await copied(brokers)
-  assert.deepEqual([brokers.held(2).start, brokers.held(2).end], [0, 50])
+  assert.deepEqual([brokers.hosted(2).start, brokers.hosted(2).end], [0, 50])
 })
 
 test('a follower learns what is committed, though nobody writes any more', async () => {
@@ -71,8 +71,8 @@ test('a follower learns what is committed, though nobody writes any more', async
   for (const end of [20, 40]) {
     await written(brokers, 20)
     await until(
-      () => `the follower knows of ${end}, not ${brokers.held(2).highWatermark}`,
-      () => brokers.held(2).highWatermark === end,
+      () => `the follower knows of ${end}, not ${brokers.hosted(2).highWatermark}`,
+      () => brokers.hosted(2).highWatermark === end,
     )
   }
 })
@@ -85,11 +85,11 @@ test('a leader that is left alone after a restart knows what was committed, and 
   await written(brokers, 20)
   await until(
     () => 'all is committed',
-    () => brokers.held(1).highWatermark === 20,
+    () => brokers.hosted(1).highWatermark === 20,
   )
   await brokers.stop(2)
   await brokers.start(1)
-  const leader = brokers.held(1)
+  const leader = brokers.hosted(1)
   assert.deepEqual(
     [leader.replica.isLeader, leader.replica.isCommitting, leader.highWatermark],
     [true, false, 20],
@@ -116,7 +116,7 @@ test('one partition that the disk of its leader does not give back holds up no o
   bad = `/data/logs/${brokers.machine.image.topic('t')!.id}-0.`
   await brokers.start(2)
   await copied(brokers, 1)
-  assert.equal(brokers.held(2, 't', 0).end, 0)
+  assert.equal(brokers.hosted(2, 't', 0).end, 0)
   assert.ok(
     brokers.faults.every(fault => fault === 'error code 56'),
     brokers.faults.join('\n'),
@@ -137,11 +137,11 @@ test('a file is deleted while it is read for a follower: it goes on behind it, t
   await brokers.start(1)
   opened = async () => {
     opened = () => Promise.resolve()
-    await brokers.held(1).deleteBefore(30)
+    await brokers.hosted(1).deleteBefore(30)
   }
   await brokers.start(2)
   await copied(brokers)
-  assert.equal(brokers.held(2).start, 30)
+  assert.equal(brokers.hosted(2).start, 30)
 })
 
 test('while the files of one partition are deleted, the others are copied', async () => {
@@ -159,17 +159,17 @@ test('while the files of one partition are deleted, the others are copied', asyn
   await copied(brokers)
   brokers.setStatus(2, 'OFFLINE')
   await written(brokers, 20)
-  await brokers.held(1).deleteBefore(50)
+  await brokers.hosted(1).deleteBefore(50)
   const { promise, resolve } = Promise.withResolvers<void>()
   removing = promise
   brokers.setStatus(2, 'ONLINE')
   await until(
     () => 'it begins again',
-    () => brokers.held(2).isTruncating,
+    () => brokers.hosted(2).isTruncating,
   )
-  appendTo(brokers.held(1, 't', 1), Buffer.from(LARGE))
+  appendTo(brokers.hosted(1, 't', 1), Buffer.from(LARGE))
   await copied(brokers, 1)
-  assert.ok(brokers.held(2).isTruncating)
+  assert.ok(brokers.hosted(2).isTruncating)
   resolve()
   await copied(brokers)
 })
@@ -182,21 +182,21 @@ test('a follower that was away goes on, although its leader has written anew wha
   const write = (count: number): void => {
     for (let i = 0; i < count; i++) {
       const record = { key: Buffer.from(`${i % 3}`), value: Buffer.from(`${i}`.padStart(300, '.')) }
-      appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
+      appendTo(brokers.hosted(1), batchWith([record], { timestamp: 1 }))
     }
   }
   write(30)
   await copied(brokers)
   await brokers.stop(2)
   write(60)
-  const { log } = brokers.held(1)
+  const { log } = brokers.hosted(1)
   await until(
     () => 'it is committed',
-    () => brokers.held(1).highWatermark === 90,
+    () => brokers.hosted(1).highWatermark === 90,
   )
   // Only segments are compacted. A restart moves the records out of the journal.
   await brokers.start(1)
-  const leader = brokers.held(1)
+  const leader = brokers.hosted(1)
   assert.notEqual(leader.log, log)
   const rules = { before: 90, olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
   await leader.log.compaction.run(rules, async () => {})
@@ -205,10 +205,10 @@ test('a follower that was away goes on, although its leader has written anew wha
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)
   await until(
-    () => `the follower has all: it ends at ${brokers.held(2).end}\n${brokers.faults.join('\n')}`,
-    () => brokers.held(2).end === 90,
+    () => `the follower has all: it ends at ${brokers.hosted(2).end}\n${brokers.faults.join('\n')}`,
+    () => brokers.hosted(2).end === 90,
   )
-  const last = async (broker: number) => (await contentOf(brokers.held(broker).log)).at(-1)
+  const last = async (broker: number) => (await contentOf(brokers.hosted(broker).log)).at(-1)
   assert.deepEqual(await last(2), await last(1))
 })
 
@@ -220,9 +220,9 @@ test('a follower goes back to where a batch of its leader begins, although its d
   await brokers.start(2, asyncDisk(disk))
   // Each record fills a segment. One compaction empties those from 14 on, the next joins them into one batch.
   const write = (end: number): void => {
-    for (let i = brokers.held(1).end; i < end; i++) {
+    for (let i = brokers.hosted(1).end; i < end; i++) {
       const record = { key: Buffer.from(i >= 14 && i < 30 ? 'again' : `${i}`), value: Buffer.alloc(20_000) }
-      appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
+      appendTo(brokers.hosted(1), batchWith([record], { timestamp: 1 }))
     }
   }
   write(20)
@@ -238,16 +238,16 @@ test('a follower goes back to where a batch of its leader begins, although its d
   await brokers.start(1)
   const rules = { olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
   for (const before of [35, 40])
-    await brokers.held(1).log.compaction.run({ ...rules, before }, async () => {})
-  assert.equal(baseOffsetOf((await brokers.held(1).log.read(20, 1))[0]!), 14)
+    await brokers.hosted(1).log.compaction.run({ ...rules, before }, async () => {})
+  assert.equal(baseOffsetOf((await brokers.hosted(1).log.read(20, 1))[0]!), 14)
 
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)
   await until(
-    () => `the follower has all: it ends at ${brokers.held(2).end}`,
-    () => brokers.held(2).end === 40,
+    () => `the follower has all: it ends at ${brokers.hosted(2).end}`,
+    () => brokers.hosted(2).end === 40,
   )
-  const last = async (broker: number) => (await contentOf(brokers.held(broker).log)).at(-1)
+  const last = async (broker: number) => (await contentOf(brokers.hosted(broker).log)).at(-1)
   assert.deepEqual(await last(2), await last(1))
 })
 
@@ -293,7 +293,7 @@ test('a follower outside the ISR catches up while the leader takes one full answ
   brokers.answering = async () => {
     if (rounds === 30) return
     rounds += 1
-    lag = Math.min(lag, brokers.held(1).end - brokers.held(2).end)
+    lag = Math.min(lag, brokers.hosted(1).end - brokers.hosted(2).end)
     await written(brokers, 1)
   }
   await brokers.start(2)
@@ -313,7 +313,7 @@ test('a follower of many overloaded partitions catches up on one after the other
   await brokers.start(1)
   brokers.setStatus(2, 'OFFLINE')
   for (const partition of all) await written(brokers, 30, partition)
-  const endsAt = (id: number) => all.map(partition => brokers.held(id, 't', partition).end)
+  const endsAt = (id: number) => all.map(partition => brokers.hosted(id, 't', partition).end)
   let [rounds, lag] = [0, 30]
   let copiedEnds: number[] = []
   brokers.answering = async () => {
@@ -342,9 +342,9 @@ test('a partition that catches up with batches larger than an answer holds up no
   await written(brokers, 100, 1)
   let [writtenAt, copiedAt] = [-1, -1]
   brokers.answering = async () => {
-    const behindAt = brokers.held(2, 't', 1).end
-    if (copiedAt < 0 && brokers.held(2).end > 0) copiedAt = behindAt
-    if (writtenAt >= 0 || brokers.held(1).replica.partition.isr !== 0b11) return
+    const behindAt = brokers.hosted(2, 't', 1).end
+    if (copiedAt < 0 && brokers.hosted(2).end > 0) copiedAt = behindAt
+    if (writtenAt >= 0 || brokers.hosted(1).replica.partition.isr !== 0b11) return
     writtenAt = behindAt
     await written(brokers, 1)
   }
@@ -369,7 +369,7 @@ test('a follower whose large answer has timed out asks for the usual size, and t
   await written(brokers, 40)
   const ends: number[] = []
   brokers.answering = async () => {
-    if (ends.push(brokers.held(2).end) === 1) throw new Error('no answer in time')
+    if (ends.push(brokers.hosted(2).end) === 1) throw new Error('no answer in time')
   }
   await brokers.start(2)
   brokers.setStatus(2, 'ONLINE')

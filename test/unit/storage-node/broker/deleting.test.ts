@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ClusterView } from '../../../../src/storage-node/broker/cluster-view.ts'
-import { HeldPartition } from '../../../../src/storage-node/broker/held-partition.ts'
+import { HostedPartition } from '../../../../src/storage-node/broker/hosted-partition.ts'
 import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
@@ -19,17 +19,17 @@ for (const [role, slow] of [
     brokers.createTopic('t')
     const disk = new MemoryDisk()
     for (const id of [1, 2]) await brokers.start(id, asyncDisk(id === slow ? disk : new MemoryDisk()))
-    for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf())
+    for (let i = 0; i < 10; i++) appendTo(brokers.hosted(1), batchOf())
     await until(
       () => 'all is committed',
-      () => brokers.held(2).highWatermark === 10,
+      () => brokers.hosted(2).highWatermark === 10,
     )
     const release = disk.hold()
     try {
-      const deleting = brokers.held(1).deleteBefore(5)
+      const deleting = brokers.hosted(1).deleteBefore(5)
       await until(
         () => 'both know of it',
-        () => brokers.held(2).start === 5,
+        () => brokers.hosted(2).start === 5,
       )
       if (role === 'a follower') {
         await deleting
@@ -42,7 +42,7 @@ for (const [role, slow] of [
       })
       await answered
       let isGone = false
-      brokers.held(1).whenDeleted(5, () => {
+      brokers.hosted(1).whenDeleted(5, () => {
         isGone = true
       })
       assert.equal(isGone, false)
@@ -70,7 +70,7 @@ test('who is proposed for the ISR may lead next: records are deleted when it has
     truncated() {},
     damaged() {},
   }
-  const leader = new HeldPartition(parts, image.partition(0), null)
+  const leader = new HostedPartition(parts, image.partition(0), null)
   leader.follow(image.partition(0), image, true, 0)
   appendTo(leader, batchOf({ count: 5 }))
   await new Promise(resolve => leader.whenCommitted(5, resolve))

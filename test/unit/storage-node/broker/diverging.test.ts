@@ -12,7 +12,7 @@ type Leadership = readonly [leader: 1 | 2, records: number]
 const COMMITTED = 3
 
 function write(brokers: Brokers, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) appendTo(brokers.held(leader), batchOf({ payload: `${leader}.${i}` }))
+  for (let i = 0; i < count; i++) appendTo(brokers.hosted(leader), batchOf({ payload: `${leader}.${i}` }))
 }
 
 /** Gives two brokers the same committed records. Then they lead in turn, each while the other is away. */
@@ -23,7 +23,7 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
   write(brokers, 1, COMMITTED)
   await until(
     () => 'both know what is committed',
-    () => [1, 2].every(id => brokers.held(id).highWatermark === COMMITTED),
+    () => [1, 2].every(id => brokers.hosted(id).highWatermark === COMMITTED),
   )
   brokers.setStatus(2, 'OFFLINE')
 
@@ -34,7 +34,7 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
     write(brokers, leader, records)
     await until(
       () => `${leader} has synced what it took`,
-      () => brokers.held(leader).durableEnd === brokers.held(leader).end,
+      () => brokers.hosted(leader).durableEnd === brokers.hosted(leader).end,
     )
   }
 
@@ -45,17 +45,17 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
 async function assertSame(brokers: Brokers, start = 0, from = start): Promise<Buffer[]> {
   await until(
     () =>
-      `both have the same, and know it: ${[1, 2].map(id => [brokers.held(id).end, brokers.held(id).highWatermark])}`,
+      `both have the same, and know it: ${[1, 2].map(id => [brokers.hosted(id).end, brokers.hosted(id).highWatermark])}`,
     () => {
-      const [one, two] = [brokers.held(1), brokers.held(2)]
+      const [one, two] = [brokers.hosted(1), brokers.hosted(2)]
       return (
         one.end === two.end &&
-        [one, two].every(held => held.highWatermark === one.end && held.start === start)
+        [one, two].every(hosted => hosted.highWatermark === one.end && hosted.start === start)
       )
     },
   )
   const batchesOf = async (id: number) =>
-    (await contentOf(brokers.held(id).log)).filter(batch => lastOffsetOf(batch) >= from)
+    (await contentOf(brokers.hosted(id).log)).filter(batch => lastOffsetOf(batch) >= from)
   const content = await batchesOf(1)
   assert.deepEqual(await batchesOf(2), content)
   return content
@@ -86,7 +86,7 @@ for (const [what, leaderships] of Object.entries(HISTORIES))
   test(`logs that have parted become one, and keep what was committed: ${what}`, async () => {
     await using brokers = await parted(leaderships)
     const leader = leaderships.at(-1)![0]
-    const expected = await contentOf(brokers.held(leader).log)
+    const expected = await contentOf(brokers.hosted(leader).log)
     brokers.setStatus(3 - leader, 'ONLINE')
     assert.deepEqual(await assertSame(brokers), expected)
     assert.deepEqual(
@@ -100,7 +100,7 @@ test('a follower whose log has parted, and ends before that of its leader begins
     [1, 2],
     [2, 9],
   ])
-  await brokers.held(2).deleteBefore(8)
+  await brokers.hosted(2).deleteBefore(8)
   brokers.setStatus(1, 'ONLINE')
   assert.equal((await assertSame(brokers, 8)).length, COMMITTED + 9 - 8)
 })
@@ -111,10 +111,10 @@ test('an unclean election gives up records that a replica has compacted: it has 
   for (const id of [1, 2]) await brokers.start(id)
   const large = batchWith([{ key: Buffer.from('key'), value: Buffer.alloc(900) }], { timestamp: 1 })
   const append = async (leader: number, end: number): Promise<void> => {
-    while (brokers.held(leader).end < end) appendTo(brokers.held(leader), Buffer.from(large))
+    while (brokers.hosted(leader).end < end) appendTo(brokers.hosted(leader), Buffer.from(large))
     await until(
       () => `${end} are committed`,
-      () => brokers.held(leader).highWatermark === end,
+      () => brokers.hosted(leader).highWatermark === end,
     )
   }
   await append(1, 5)
@@ -123,7 +123,7 @@ test('an unclean election gives up records that a replica has compacted: it has 
   // A restart brings all records into segments.
   await brokers.start(1)
   const rules = { before: 30, olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
-  await brokers.held(1).log.compaction.run(rules, async () => {})
+  await brokers.hosted(1).log.compaction.run(rules, async () => {})
   brokers.setStatus(1, 'OFFLINE')
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)

@@ -39,22 +39,22 @@ class Replicas extends Brokers {
     const disk = new MemoryDisk()
     await this.start(1, asyncDisk(disk))
     for (const id of others) await this.start(id)
-    for (const offset of OFFSETS.slice(0, this.#count)) appendTo(this.held(1), batchAt(offset))
+    for (const offset of OFFSETS.slice(0, this.#count)) appendTo(this.hosted(1), batchAt(offset))
     await until(
       () => 'all have all',
-      () => [1, ...others].every(id => this.held(id).durableEnd === this.#count),
+      () => [1, ...others].every(id => this.hosted(id).durableEnd === this.#count),
     )
 
-    this.whole = await contentOf(this.held(1).log)
+    this.whole = await contentOf(this.hosted(1).log)
     await this.start(1, asyncDisk(withDamaged(disk.killed(), `batch ${lost}.`)))
-    assert.deepEqual(this.held(1).log.gaps.all, [{ from: lost, to: lost + 1 }])
+    assert.deepEqual(this.hosted(1).log.gaps.all, [{ from: lost, to: lost + 1 }])
     return this
   }
 
   committed(end = COUNT): Promise<void> {
     return until(
       () => `${end} records are committed`,
-      () => this.held(1).highWatermark === end,
+      () => this.hosted(1).highWatermark === end,
     )
   }
 
@@ -64,19 +64,21 @@ class Replicas extends Brokers {
     this.setStatus(2, 'ONLINE')
     await this.start(2)
     await until(
-      () => `2 is in sync: ${this.held(2).end}\n${this.faults.join('\n')}`,
-      () => this.machine.partition('t').isr.includes(2) && this.held(2).durableEnd === end,
+      () => `2 is in sync: ${this.hosted(2).end}\n${this.faults.join('\n')}`,
+      () => this.machine.partition('t').isr.includes(2) && this.hosted(2).durableEnd === end,
     )
   }
 
   async giveUp(id: number, lost: number): Promise<void> {
-    assert.deepEqual(await this.broker(id).lostRecords.giveUp(this.held(id)), [{ from: lost, to: lost + 1 }])
+    assert.deepEqual(await this.broker(id).lostRecords.giveUp(this.hosted(id)), [
+      { from: lost, to: lost + 1 },
+    ])
   }
 
   isWhole(id = 1): Promise<void> {
     return until(
       () => `broker ${id} has no gap`,
-      () => !this.held(id).log.damage.isDamaged,
+      () => !this.hosted(id).log.damage.isDamaged,
     )
   }
 
@@ -115,13 +117,13 @@ for (const lost of [0, 7, COUNT - 1])
     assert.deepEqual(await replicas.consumed(), waitsAt(lost))
     await replicas.isWhole()
     assert.deepEqual(await replicas.consumed(), ALL)
-    assert.deepEqual(await contentOf(replicas.held(1).log), replicas.whole)
+    assert.deepEqual(await contentOf(replicas.hosted(1).log), replicas.whole)
   })
 
 for (const lost of [0, 7, COUNT - 1])
   test(`a gap that no replica can fill is given up, and consumers go on behind it (offset ${lost})`, async () => {
     await using replicas = await new Replicas().lose(lost, [])
-    appendTo(replicas.held(1), plainBatch(COUNT))
+    appendTo(replicas.hosted(1), plainBatch(COUNT))
     await replicas.addEmpty(COUNT + 1)
     await replicas.committed(COUNT + 1)
     // No repair begins now. It would fail, but could be under way when the records are given up.
@@ -138,14 +140,14 @@ test('a log that has lost its only batch, and never had a file, is repaired', as
 
   assert.deepEqual(await replicas.consumed(), waitsAt(0))
   await replicas.isWhole()
-  assert.deepEqual(await contentOf(replicas.held(1).log), replicas.whole)
+  assert.deepEqual(await contentOf(replicas.hosted(1).log), replicas.whole)
 })
 
 for (const count of [1, COUNT])
   test(`retention does not delete a gap at the start before the records behind it (log of ${count})`, async () => {
     await using replicas = await new Replicas(count).lose(0, [2])
     assert.equal(
-      replicas.held(1).log.truncator.retentionStart({ since: 0, bytesMax: Number.POSITIVE_INFINITY }),
+      replicas.hosted(1).log.truncator.retentionStart({ since: 0, bytesMax: Number.POSITIVE_INFINITY }),
       0,
     )
   })
@@ -154,10 +156,10 @@ test('a gap that is filled but still marked, as after a crash, is cleared withou
   await using replicas = new Replicas()
   replicas.createTopic('t', 1, { 'retention.ms': '-1' }, [1])
   await replicas.start(1)
-  for (const offset of OFFSETS) appendTo(replicas.held(1), plainBatch(offset))
+  for (const offset of OFFSETS) appendTo(replicas.hosted(1), plainBatch(offset))
   await replicas.committed()
   await replicas.start(1)
-  replicas.held(1).log.gaps.add({ from: 7, to: 8 })
+  replicas.hosted(1).log.gaps.add({ from: 7, to: 8 })
 
   assert.deepEqual(await replicas.consumed(), waitsAt(7))
   await replicas.isWhole()
@@ -168,10 +170,10 @@ test('what its leader has lost with the journal a new replica lacks as well, and
   await using replicas = await new Replicas().lose(7, [])
   await replicas.addEmpty()
   for (let again = 0; again < 2; again++) {
-    assert.deepEqual(await contentOf(replicas.held(2).log), replicas.whole.toSpliced(7, 1))
+    assert.deepEqual(await contentOf(replicas.hosted(2).log), replicas.whole.toSpliced(7, 1))
     await replicas.start(2)
   }
-  assert.deepEqual(replicas.held(2).log.gaps.all, [{ from: 7, to: 8, isShared: true }])
+  assert.deepEqual(replicas.hosted(2).log.gaps.all, [{ from: 7, to: 8, isShared: true }])
 })
 
 test('a gap that was copied from the leader, and is in no segment yet, is repaired too', async () => {
@@ -180,9 +182,9 @@ test('a gap that was copied from the leader, and is in no segment yet, is repair
   await replicas.committed()
   await replicas.giveUp(1, 7)
 
-  await replicas.held(2).log.damage.scrub(async () => {})
+  await replicas.hosted(2).log.damage.scrub(async () => {})
   await replicas.isWhole(2)
-  assert.deepEqual(await contentOf(replicas.held(2).log), await contentOf(replicas.held(1).log))
+  assert.deepEqual(await contentOf(replicas.hosted(2).log), await contentOf(replicas.hosted(1).log))
 })
 
 test('a coordinator does not load a log with a gap', async () => {
@@ -190,7 +192,7 @@ test('a coordinator does not load a log with a gap', async () => {
   await replicas.addEmpty()
   const codec = { write: () => assert.fail('nothing is written'), read: () => null }
 
-  const log = new CoordinatorLog(replicas.held(1), codec, nodeClock)
+  const log = new CoordinatorLog(replicas.hosted(1), codec, nodeClock)
   const load = async (entries: AsyncIterable<unknown>) => void (await Array.fromAsync(entries))
   await assert.rejects(log.load({ load, snapshot: () => [], resigned() {} }), DamagedRecords)
 })
@@ -205,8 +207,8 @@ test('records of an aborted transaction that come back into a gap are known to b
   await using replicas = await new Replicas().lose(7, [2], at => ofTransaction[at] ?? plainBatch(at))
   await replicas.committed()
 
-  await replicas.held(1).log.damage.scrub(async () => {})
+  await replicas.hosted(1).log.damage.scrub(async () => {})
   await replicas.isWhole()
-  assert.equal(hasAborted(replicas.held(1).log, producer.producerId, 7), true)
-  assert.equal(replicas.held(1).lastStableOffset, COUNT)
+  assert.equal(hasAborted(replicas.hosted(1).log, producer.producerId, 7), true)
+  assert.equal(replicas.hosted(1).lastStableOffset, COUNT)
 })

@@ -22,13 +22,13 @@ async function damaged(config: Readonly<Record<string, string>> = {}) {
   brokers.createTopic('t', 1, config)
   const disks = [new MemoryDisk(), new MemoryDisk()]
   for (const id of [1, 2]) await brokers.start(id, asyncDisk(disks[id - 1]!))
-  for (let i = 0; i < BATCHES; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(900) }))
+  for (let i = 0; i < BATCHES; i++) appendTo(brokers.hosted(1), batchOf({ payload: 'x'.repeat(900) }))
   await committed(brokers)
-  const whole = await contentOf(brokers.held(1).log)
+  const whole = await contentOf(brokers.hosted(1).log)
 
   for (const id of [1, 2]) {
     await brokers.start(id)
-    const { base } = brokers.held(id).files[id]!
+    const { base } = brokers.hosted(id).files[id]!
     const folder = `/data/logs/${brokers.machine.image.topic('t')!.id}-0.1`
     disks[id - 1]!.damage(
       `${folder}/${String(base).padStart(20, '0')}.log`,
@@ -36,17 +36,17 @@ async function damaged(config: Readonly<Record<string, string>> = {}) {
     )
   }
   // A follower learns with the next record how far the log is committed.
-  appendTo(brokers.held(1), batchOf({}))
+  appendTo(brokers.hosted(1), batchOf({}))
   await committed(brokers)
   return { brokers, whole }
 }
 
 async function committed(brokers: Brokers): Promise<void> {
-  const ends = () => [1, 2].map(id => [brokers.held(id).durableEnd, brokers.held(id).highWatermark])
+  const ends = () => [1, 2].map(id => [brokers.hosted(id).durableEnd, brokers.hosted(id).highWatermark])
   await until(
     () => `both have all, and know most of it to be committed: ${ends()}`,
     () => {
-      const { end } = brokers.held(1)
+      const { end } = brokers.hosted(1)
       return ends().every(([durable, known]) => durable === end && known! >= Math.min(end, BATCHES) - 1)
     },
   )
@@ -57,17 +57,17 @@ test('damage in the newest segment is mended too, also if nothing more is writte
   brokers.createTopic('t')
   const disks = [new MemoryDisk(), new MemoryDisk()]
   for (const id of [1, 2]) await brokers.start(id, asyncDisk(disks[id - 1]!))
-  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.hosted(1), batchOf({ payload: 'x'.repeat(300) }))
   await until(
     () => 'both have all',
-    () => brokers.held(2).highWatermark === 5,
+    () => brokers.hosted(2).highWatermark === 5,
   )
-  const whole = await contentOf(brokers.held(1).log)
+  const whole = await contentOf(brokers.hosted(1).log)
   for (const id of [1, 2]) await brokers.start(id)
   const folder = `/data/logs/${brokers.machine.image.topic('t')!.id}-0.1`
   disks[0]!.damage(`${folder}/${segmentName(0)}`, bytes => void bytes.fill(0, 400, 450))
 
-  const { log } = brokers.held(1)
+  const { log } = brokers.hosted(1)
   await log.damage.scrub(pause)
   await until(
     () => 'it is whole again',
@@ -77,13 +77,13 @@ test('damage in the newest segment is mended too, also if nothing more is writte
   assert.deepEqual(brokers.repaired, [2])
   // Later records go on behind it, also after a restart.
   for (let i = 0; i < 3; i++) {
-    appendTo(brokers.held(1), batchOf())
+    appendTo(brokers.hosted(1), batchOf())
     await until(
       () => 'it is committed',
-      () => brokers.held(1).highWatermark === 6 + i && brokers.held(2).durableEnd === 6 + i,
+      () => brokers.hosted(1).highWatermark === 6 + i && brokers.hosted(2).durableEnd === 6 + i,
     )
     await brokers.start(1)
-    assert.equal((await contentOf(brokers.held(1).log)).length, 6 + i)
+    assert.equal((await contentOf(brokers.hosted(1).log)).length, 6 + i)
   }
 })
 
@@ -91,12 +91,13 @@ test('what one disk has lost is copied from another, whoever leads, and nobody l
   const { brokers, whole } = await damaged()
   await using _ = brokers
   const { partitionEpoch } = brokers.machine.partition('t')
-  for (const id of [1, 2]) await brokers.held(id).log.damage.scrub(pause)
+  for (const id of [1, 2]) await brokers.hosted(id).log.damage.scrub(pause)
   await until(
     () => 'both are whole',
-    () => [1, 2].every(id => !brokers.held(id).log.damage.isDamaged),
+    () => [1, 2].every(id => !brokers.hosted(id).log.damage.isDamaged),
   )
-  for (const id of [1, 2]) assert.deepEqual((await contentOf(brokers.held(id).log)).slice(0, BATCHES), whole)
+  for (const id of [1, 2])
+    assert.deepEqual((await contentOf(brokers.hosted(id).log)).slice(0, BATCHES), whole)
   assert.deepEqual(brokers.repaired.toSorted(), [1, 2])
   assert.equal(brokers.machine.partition('t').partitionEpoch, partitionEpoch)
 })
@@ -110,20 +111,20 @@ test('records are copied from a replica that never had the deleted ones before t
   const inSync = () =>
     until(
       () => 'both have all',
-      () => brokers.held(2).highWatermark === 5,
+      () => brokers.hosted(2).highWatermark === 5,
     )
-  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.hosted(1), batchOf({ payload: 'x'.repeat(300) }))
   await inSync()
   await brokers.start(1)
   await inSync()
-  await brokers.held(1).deleteBefore(2)
+  await brokers.hosted(1).deleteBefore(2)
   await brokers.start(2, asyncDisk(new MemoryDisk()))
   await inSync()
 
   for (const id of [1, 2]) await brokers.start(id)
   const folder = `/data/logs/${brokers.machine.image.topic('t')!.id}-0.1`
   disk.damage(`${folder}/${segmentName(0)}`, bytes => void bytes.fill(0, 1_000, 1_100))
-  const { log } = brokers.held(1)
+  const { log } = brokers.hosted(1)
   await log.damage.scrub(pause)
   await until(
     () => 'it is whole again',
@@ -138,15 +139,15 @@ test('a leader is repaired although its followers wait for the damaged records, 
   const disk = new MemoryDisk()
   await brokers.start(1, asyncDisk(disk))
   await brokers.start(2)
-  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.hosted(1), batchOf({ payload: 'x'.repeat(300) }))
   await until(
     () => 'both have all',
-    () => brokers.held(2).highWatermark === 5,
+    () => brokers.hosted(2).highWatermark === 5,
   )
   await brokers.stop(2)
-  for (let i = 0; i < 2; i++) appendTo(brokers.held(1), batchOf())
+  for (let i = 0; i < 2; i++) appendTo(brokers.hosted(1), batchOf())
   await brokers.start(1)
-  const { log, highWatermark } = brokers.held(1)
+  const { log, highWatermark } = brokers.hosted(1)
   assert.deepEqual([log.end, highWatermark], [7, 5])
   const whole = await contentOf(log)
 
@@ -168,7 +169,7 @@ async function damagedLeader(brokers: Brokers, beforeDamage: () => Promise<unkno
   brokers.createTopic('t')
   await brokers.start(1, asyncDisk(disk))
   await brokers.start(2)
-  for (let i = 0; i < BATCHES; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(900) }))
+  for (let i = 0; i < BATCHES; i++) appendTo(brokers.hosted(1), batchOf({ payload: 'x'.repeat(900) }))
   await committed(brokers)
   await brokers.start(1)
   await beforeDamage()
@@ -176,12 +177,12 @@ async function damagedLeader(brokers: Brokers, beforeDamage: () => Promise<unkno
     `/data/logs/${disk.list('/data/logs')[0]}/${segmentName(0)}`,
     bytes => void bytes.fill(0, 400, 450),
   )
-  return brokers.held(1).log
+  return brokers.hosted(1).log
 }
 
 test('repair: a leader deletes damaged records that an in-sync replica has deleted already', async () => {
   await using brokers = new Brokers()
-  const log = await damagedLeader(brokers, () => brokers.held(2).deleteBefore(30))
+  const log = await damagedLeader(brokers, () => brokers.hosted(2).deleteBefore(30))
   await log.damage.scrub(pause)
   await until(
     () => 'the damage is gone',
@@ -210,7 +211,7 @@ test('a follower that gets many errors for a partition asks again with one timer
       () => errors() >= count,
     )
     // It names the partition again, as it does after any work on it.
-    brokers.held(2).fetcher!.synced(brokers.held(2))
+    brokers.hosted(2).fetcher!.synced(brokers.hosted(2))
   }
   assert.equal(waiting.size, 1)
 })
@@ -222,10 +223,11 @@ test('a log that cannot be repaired yet is tried again, whatever else is repaire
   for (const other of [2, 3]) {
     brokers.createTopic(`t${other}`, 1, {}, [1, other])
     await brokers.start(other)
-    for (let i = 0; i < 5; i++) appendTo(brokers.held(1, `t${other}`), batchOf({ payload: 'x'.repeat(300) }))
+    for (let i = 0; i < 5; i++)
+      appendTo(brokers.hosted(1, `t${other}`), batchOf({ payload: 'x'.repeat(300) }))
     await until(
       () => 'both have all',
-      () => brokers.held(other, `t${other}`).highWatermark === 5,
+      () => brokers.hosted(other, `t${other}`).highWatermark === 5,
     )
   }
   await brokers.start(1)
@@ -233,7 +235,7 @@ test('a log that cannot be repaired yet is tried again, whatever else is repaire
   for (const log of disk.list('/data/logs'))
     disk.damage(`/data/logs/${log}/${segmentName(0)}`, bytes => void bytes.fill(0, 400, 450))
 
-  const [waits, other] = [2, 3].map(id => brokers.held(1, `t${id}`).log) as [PartitionLog, PartitionLog]
+  const [waits, other] = [2, 3].map(id => brokers.hosted(1, `t${id}`).log) as [PartitionLog, PartitionLog]
   await waits.damage.scrub(pause)
   await other.damage.scrub(pause)
   await until(
@@ -252,11 +254,11 @@ test('a log that cannot be repaired yet is tried again, whatever else is repaire
 test('a consumer that meets the damage is enough', async () => {
   const { brokers } = await damaged()
   await using _ = brokers
-  const { base } = brokers.held(1).files[1]!
-  await assert.rejects(async () => brokers.held(1).log.read(base, 1), DamagedRecords)
+  const { base } = brokers.hosted(1).files[1]!
+  await assert.rejects(async () => brokers.hosted(1).log.read(base, 1), DamagedRecords)
   await until(
     () => 'it is whole',
-    () => !brokers.held(1).log.damage.isDamaged,
+    () => !brokers.hosted(1).log.damage.isDamaged,
   )
 })
 
@@ -274,10 +276,10 @@ async function valuesIn(log: PartitionLog): Promise<Record<string, string | unde
 /** Appends records of another key, up to this offset: only full segments are compacted. */
 async function others(brokers: Brokers, end: number): Promise<void> {
   const record = { key: Buffer.from('other'), value: Buffer.alloc(300) }
-  while (brokers.held(1).end < end) appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
+  while (brokers.hosted(1).end < end) appendTo(brokers.hosted(1), batchWith([record], { timestamp: 1 }))
   await until(
     () => 'both have all, and know it to be committed',
-    () => [1, 2].every(id => brokers.held(id).highWatermark === end),
+    () => [1, 2].every(id => brokers.hosted(id).highWatermark === end),
   )
 }
 
@@ -295,18 +297,18 @@ for (const [what, compacted] of [
     for (let i = 0; i < 60; i++) {
       const isLast = i >= 45
       const value = isLast && i % 3 === 0 ? null : Buffer.from(`${i}`.padStart(300, '.'))
-      appendTo(brokers.held(1), batchWith([{ key: Buffer.from(`${i % 15}`), value }], { timestamp: 1 }))
+      appendTo(brokers.hosted(1), batchWith([{ key: Buffer.from(`${i % 15}`), value }], { timestamp: 1 }))
     }
     await others(brokers, 84)
-    const known = await valuesIn(brokers.held(1).log)
+    const known = await valuesIn(brokers.hosted(1).log)
     for (const id of [1, 2]) await brokers.start(id)
     for (const id of compacted) {
-      const { log } = brokers.held(id)
+      const { log } = brokers.hosted(id)
       assert.ok(await log.compaction.run({ ...RULES, before: 60, deletedBefore: 0 }, async () => {}))
       assert.ok(await log.compaction.run({ ...LATER, before: 76 }, async () => {}))
     }
 
-    const { log } = brokers.held(1)
+    const { log } = brokers.hosted(1)
     const { base, round } = log.segments.state[0]!
     const name = segmentName(base, round)
     disks[0]!.damage(`/data/logs/${log.topicId}-0.1/${name}`, bytes => void bytes.fill(0, 100, 150))
@@ -323,7 +325,7 @@ for (const [what, compacted] of [
 
     await others(brokers, 100)
     await brokers.start(1)
-    const later = brokers.held(1).log
+    const later = brokers.hosted(1).log
     assert.ok(await later.compaction.run({ ...LATER, before: 92 }, async () => {}))
     assert.deepEqual(left(await valuesIn(later)), left(known), 'nor later')
   })

@@ -17,11 +17,11 @@ async function withRecords(): Promise<Brokers> {
 }
 
 async function write(brokers: Brokers, count: number): Promise<void> {
-  const held = brokers.held(1)
-  for (let i = 0; i < count; i++) appendTo(held, batchOf({ payload: `${i}` }))
+  const hosted = brokers.hosted(1)
+  for (let i = 0; i < count; i++) appendTo(hosted, batchOf({ payload: `${i}` }))
   await until(
     () => 'all is committed',
-    () => held.highWatermark === held.end,
+    () => hosted.highWatermark === hosted.end,
   )
 }
 
@@ -49,7 +49,7 @@ for (const [way, goBack] of Object.entries(WAYS_BACK))
     await using brokers = await withRecords()
     goBack(brokers)
     removeTopic(brokers)
-    assert.equal(brokers.broker(1).held(TOPIC.topicId, 0), undefined)
+    assert.equal(brokers.broker(1).hosted(TOPIC.topicId, 0), undefined)
 
     await brokers.start(1)
     assert.deepEqual(keptEnds(brokers), [5])
@@ -57,7 +57,7 @@ for (const [way, goBack] of Object.entries(WAYS_BACK))
     brokers.recoveryEpoch += 1
     addTopic(brokers)
     assert.deepEqual(
-      [brokers.held(1).replica.isLeader, brokers.held(1).end, keptEnds(brokers)],
+      [brokers.hosted(1).replica.isLeader, brokers.hosted(1).end, keptEnds(brokers)],
       [true, 5, []],
     )
   })
@@ -93,7 +93,7 @@ test('a partition that is made anew gets nothing of its kept log, also if the li
   for (const list of [null, '{"recoveryEp']) {
     if (list !== null) brokers.keptLists.put('/1/kept.json', Buffer.from(list))
     await brokers.start(1)
-    assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [2, [5]])
+    assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [2, [5]])
   }
 })
 
@@ -123,7 +123,7 @@ test('of two kept logs of a partition, a recovery brings back the newer one', as
 
   brokers.recoveryEpoch += 1
   addTopic(brokers)
-  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [2, [5]])
+  assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [2, [5]])
 })
 
 test('a log is not taken for a kept one that is gone, and had the same number', async () => {
@@ -137,7 +137,7 @@ test('a log is not taken for a kept one that is gone, and had the same number', 
   await write(brokers, 5)
 
   await brokers.start(1)
-  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [5, []])
+  assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [5, []])
 })
 
 test('kept logs that an operator has deleted stay deleted', async () => {
@@ -149,7 +149,7 @@ test('kept logs that an operator has deleted stay deleted', async () => {
   await brokers.start(1)
   brokers.recoveryEpoch += 1
   addTopic(brokers)
-  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [0, []])
+  assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [0, []])
 })
 
 test('a broker vouches for its logs only once their list is saved, and tries again when it is asked', async () => {
@@ -184,7 +184,7 @@ test('a waiting partition takes a kept log back with a move, and gives it back i
   brokers.machine.accept({ type: 'RaiseLeaderEpochsCommand', firstEpoch: 5_000 })
   brokers.changed()
   move(brokers, [1])
-  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [5, []])
+  assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [5, []])
   move(brokers, null)
   assert.deepEqual(keptEnds(brokers), [5])
 })
@@ -193,5 +193,5 @@ test('a move of a partition that has a leader begins a new log beside the kept o
   await using brokers = await recoveredElsewhere()
   brokers.changed()
   move(brokers, [1])
-  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [0, [5]])
+  assert.deepEqual([brokers.hosted(1).end, keptEnds(brokers)], [0, [5]])
 })

@@ -18,7 +18,7 @@ class Replicas extends Brokers {
   async fill(policy = 'delete'): Promise<this> {
     this.createTopic('t', 1, { 'cleanup.policy': policy, 'retention.ms': '-1' })
     for (const id of [1, 2] as const) await this.start(id, asyncDisk(this.disks[id]))
-    for (let i = 0; i < RECORDS; i++) appendTo(this.held(1), batch())
+    for (let i = 0; i < RECORDS; i++) appendTo(this.hosted(1), batch())
     await this.copied()
     for (const id of [1, 2]) await this.start(id)
     return this
@@ -27,13 +27,13 @@ class Replicas extends Brokers {
   copied(): Promise<void> {
     return until(
       () => 'broker 2 has all',
-      () => this.held(2).highWatermark === RECORDS,
+      () => this.hosted(2).highWatermark === RECORDS,
     )
   }
 
   /** Writes zeros over the batches with these offsets. */
   erase(id: 1 | 2, offsets: readonly number[]): void {
-    this.disks[id].damage(`${this.held(id).log.segments.folder}/${segmentName(0)}`, bytes => {
+    this.disks[id].damage(`${this.hosted(id).log.segments.folder}/${segmentName(0)}`, bytes => {
       for (const offset of offsets) bytes.fill(0, offset * BATCH_BYTES, (offset + 1) * BATCH_BYTES)
     })
   }
@@ -41,12 +41,12 @@ class Replicas extends Brokers {
   /** Lets broker 1 notice its damage, while no repair can begin. */
   async noticed() {
     this.spaceOfFirst.writeFault = 'no room'
-    await this.held(1).log.damage.scrub(async () => {})
-    return { lostRecords: this.broker(1).lostRecords, held: this.held(1) }
+    await this.hosted(1).log.damage.scrub(async () => {})
+    return { lostRecords: this.broker(1).lostRecords, hosted: this.hosted(1) }
   }
 
   async offsetsAt(id: number): Promise<number[]> {
-    return (await contentOf(this.held(id).log)).flatMap(recordsIn).map(({ offset }) => offset)
+    return (await contentOf(this.hosted(id).log)).flatMap(recordsIn).map(({ offset }) => offset)
   }
 }
 
@@ -55,16 +55,16 @@ for (const policy of ['delete', 'compact']) {
     await using replicas = await new Replicas().fill(policy)
     replicas.erase(1, [0, 2, 3, 5])
     await replicas.start(2, asyncDisk(new MemoryDisk()))
-    const { lostRecords, held } = await replicas.noticed()
+    const { lostRecords, hosted } = await replicas.noticed()
 
     const lost = [
       { from: 0, to: 1 },
       { from: 2, to: 4 },
       { from: 5, to: 6 },
     ]
-    assert.deepEqual(await lostRecords.find(held), lost)
-    assert.ok(held.log.damage.isDamaged, 'a look changes nothing')
-    assert.deepEqual(await lostRecords.giveUp(held), lost)
+    assert.deepEqual(await lostRecords.find(hosted), lost)
+    assert.ok(hosted.log.damage.isDamaged, 'a look changes nothing')
+    assert.deepEqual(await lostRecords.giveUp(hosted), lost)
 
     await replicas.copied()
     await replicas.start(1)
@@ -74,17 +74,17 @@ for (const policy of ['delete', 'compact']) {
   test(`nothing is given up that another replica has, or may have (${policy})`, async () => {
     await using replicas = await new Replicas().fill(policy)
     replicas.erase(1, [2])
-    const { lostRecords, held } = await replicas.noticed()
-    assert.deepEqual(await lostRecords.giveUp(held), [])
+    const { lostRecords, hosted } = await replicas.noticed()
+    assert.deepEqual(await lostRecords.giveUp(hosted), [])
 
     replicas.disks[2].readFault = ({ path }) => {
       throw systemError('EMFILE', path)
     }
-    await assert.rejects(lostRecords.giveUp(held), /broker 2 cannot read them now/)
+    await assert.rejects(lostRecords.giveUp(hosted), /broker 2 cannot read them now/)
     replicas.answering = () => Promise.reject(new Error('the answer is lost'))
-    await assert.rejects(lostRecords.giveUp(held), /broker 2 does not answer/)
+    await assert.rejects(lostRecords.giveUp(hosted), /broker 2 does not answer/)
     await replicas.stop(2)
-    await assert.rejects(lostRecords.giveUp(held), /broker 2 may have them, and is away/)
+    await assert.rejects(lostRecords.giveUp(hosted), /broker 2 may have them, and is away/)
   })
 }
 
@@ -93,8 +93,8 @@ for (const policy of ['delete', 'compact'])
     await using replicas = await new Replicas().fill(policy)
     replicas.erase(1, [1, 2, 3, 4])
     replicas.erase(2, [2])
-    const { lostRecords, held } = await replicas.noticed()
-    assert.deepEqual(await lostRecords.giveUp(held), [{ from: 2, to: 3 }])
+    const { lostRecords, hosted } = await replicas.noticed()
+    assert.deepEqual(await lostRecords.giveUp(hosted), [{ from: 2, to: 3 }])
     assert.deepEqual(await replicas.offsetsAt(1), [0, 1, 3, 4, 5])
   })
 
@@ -104,6 +104,6 @@ test('nothing is given up of a file that the system refuses', async () => {
   replicas.disks[1].readFault = ({ path }) => {
     throw systemError('EACCES', path)
   }
-  const { lostRecords, held } = await replicas.noticed()
-  await assert.rejects(lostRecords.giveUp(held), /EACCES/)
+  const { lostRecords, hosted } = await replicas.noticed()
+  await assert.rejects(lostRecords.giveUp(hosted), /EACCES/)
 })

@@ -7,7 +7,7 @@ import { batchOf } from '../records/batches.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
 
 function write(brokers: Brokers, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) appendTo(brokers.held(leader), batchOf())
+  for (let i = 0; i < count; i++) appendTo(brokers.hosted(leader), batchOf())
 }
 
 async function inSync(brokers: Brokers, ids: readonly number[], end: number): Promise<void> {
@@ -15,7 +15,7 @@ async function inSync(brokers: Brokers, ids: readonly number[], end: number): Pr
     () => `${ids} are in sync at ${end}: ${JSON.stringify(brokers.machine.partition('t'))}`,
     () => {
       const { isr } = brokers.machine.partition('t')
-      return isr.join() === ids.join() && ids.every(id => brokers.held(id).highWatermark === end)
+      return isr.join() === ids.join() && ids.every(id => brokers.hosted(id).highWatermark === end)
     },
   )
 }
@@ -34,7 +34,7 @@ test('a topic is made again while a broker is away: the broker keeps nothing of 
   brokers.createTopic('t')
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)
-  assert.equal(brokers.held(2).end, 0)
+  assert.equal(brokers.hosted(2).end, 0)
   write(brokers, 1, 2)
   await inSync(brokers, [1, 2], 2)
   await until(
@@ -76,7 +76,7 @@ test('a move is cancelled: the broker that was added deletes its copy, and holds
   write(brokers, 1, 5)
   await inSync(brokers, [1, 2, 3], 5)
   alter(null)
-  assert.equal(brokers.broker(3).held(brokers.machine.image.topic('t')!.id, 0), undefined)
+  assert.equal(brokers.broker(3).hosted(brokers.machine.image.topic('t')!.id, 0), undefined)
   write(brokers, 1, 1)
   await inSync(brokers, [1, 2], 6)
   await until(
@@ -92,10 +92,10 @@ test('a batch that a lost member of the ISR holds up is committed when the membe
   await inSync(brokers, [1, 2], 0)
   brokers.broker(2).mayCopy(false)
   write(brokers, 1, 1)
-  const held = brokers.held(1)
-  const committed = new Promise(resolve => held.whenCommitted(1, resolve))
-  await new Promise(resolve => held.whenSynced(1, resolve))
-  assert.equal(held.highWatermark, 0)
+  const hosted = brokers.hosted(1)
+  const committed = new Promise(resolve => hosted.whenCommitted(1, resolve))
+  await new Promise(resolve => hosted.whenSynced(1, resolve))
+  assert.equal(hosted.highWatermark, 0)
   brokers.setStatus(2, 'OFFLINE')
   assert.equal(await committed, true)
 })
@@ -105,7 +105,7 @@ test('a follower takes nothing of an epoch that is newer than the one in which i
   brokers.createTopic('t')
   await brokers.start(1)
   write(brokers, 1, 1)
-  const { log } = brokers.held(1)
+  const { log } = brokers.hosted(1)
   log.beginEpoch(9)
   log.append(batchOf(), 9)
   await brokers.start(2)
@@ -113,7 +113,7 @@ test('a follower takes nothing of an epoch that is newer than the one in which i
     () => 'it says so',
     () => brokers.faults.includes('epoch 9 came in epoch 0'),
   )
-  assert.equal(brokers.held(2).end, 1)
+  assert.equal(brokers.hosted(2).end, 1)
 })
 
 test('an answer from an earlier leadership of the same broker comes late, and is dropped', async () => {
@@ -139,13 +139,13 @@ test('an answer from an earlier leadership of the same broker comes late, and is
     [1, 2],
   ] as const) {
     brokers.setStatus(last, 'OFFLINE')
-    assert.ok(brokers.held(next).replica.isLeader)
+    assert.ok(brokers.hosted(next).replica.isLeader)
     brokers.setStatus(last, 'ONLINE')
     await inSync(brokers, [1, 2], 3)
   }
   late.resolve()
   await new Promise(resolve => setImmediate(resolve))
-  assert.equal(brokers.held(2).end, 3)
+  assert.equal(brokers.hosted(2).end, 3)
 })
 
 test('an answer to a position from before a cut comes late, and is not taken for a gap of the leader', async () => {
@@ -163,7 +163,7 @@ test('an answer to a position from before a cut comes late, and is not taken for
     () => heldBack.length === 1,
   )
 
-  const follower = brokers.held(2)
+  const follower = brokers.hosted(2)
   await follower.beginAt(0)
   follower.fetcher!.synced(follower)
   await until(

@@ -14,12 +14,12 @@ test('records that followers lack are kept, however old or many they are', async
     await using brokers = new Brokers()
     brokers.createTopic('t', 1, config)
     for (const id of [1, 2]) await brokers.start(id)
-    const held = brokers.held(1)
-    const write = (): void => void appendTo(held, batchOf({ timestamp: 1 }))
+    const hosted = brokers.hosted(1)
+    const write = (): void => void appendTo(hosted, batchOf({ timestamp: 1 }))
     for (let i = 0; i < 3; i++) write()
     await until(
       () => 'three are committed',
-      () => held.highWatermark === 3,
+      () => hosted.highWatermark === 3,
     )
     brokers.broker(2).mayCopy(false)
     for (let i = 0; i < 3; i++) write()
@@ -31,11 +31,11 @@ test('records that followers lack are kept, however old or many they are', async
       startOf: async () => null,
       clusterView,
       clock: nodeClock,
-      held: () => [held],
+      hosted: () => [hosted],
     })
     retention.stop()
     await retention.runDueWork()
-    assert.deepEqual([held.start, held.end], [3, 6])
+    assert.deepEqual([hosted.start, hosted.end], [3, 6])
   }
 })
 
@@ -50,11 +50,11 @@ test('a clock that is ahead of the controller makes no record old', async () => 
     brokers.clockAheadMs = clockAheadMs
     brokers.createTopic('t', 1, { 'retention.ms': '604800000' }, [1])
     await brokers.start(1)
-    const held = brokers.held(1)
-    appendTo(held, batchOf({ timestamp: Date.now() }))
+    const hosted = brokers.hosted(1)
+    appendTo(hosted, batchOf({ timestamp: Date.now() }))
     await until(
       () => 'it is committed',
-      () => held.highWatermark === 1,
+      () => hosted.highWatermark === 1,
     )
     const { clusterView } = brokers.broker(1)
     const retention = new Retention({
@@ -64,11 +64,11 @@ test('a clock that is ahead of the controller makes no record old', async () => 
       startOf: async () => null,
       clusterView,
       clock,
-      held: () => [held],
+      hosted: () => [hosted],
     })
     retention.stop()
     await retention.runDueWork()
-    assert.equal(held.end - held.start, kept)
+    assert.equal(hosted.end - hosted.start, kept)
   }
 })
 
@@ -76,11 +76,11 @@ test('a change of the metadata has only those topics looked at whose retention h
   await using brokers = new Brokers()
   for (const name of ['same', 'lowered']) brokers.createTopic(name, 1, { 'retention.ms': '604800000' }, [1])
   await brokers.start(1)
-  const all = ['same', 'lowered'].map(name => brokers.held(1, name))
-  for (const held of all) appendTo(held, batchOf({ timestamp: 1 }))
+  const all = ['same', 'lowered'].map(name => brokers.hosted(1, name))
+  for (const hosted of all) appendTo(hosted, batchOf({ timestamp: 1 }))
   await until(
     () => 'they are committed',
-    () => all.every(held => held.highWatermark === 1),
+    () => all.every(hosted => hosted.highWatermark === 1),
   )
   const { clusterView } = brokers.broker(1)
   const retention = new Retention({
@@ -90,7 +90,7 @@ test('a change of the metadata has only those topics looked at whose retention h
     startOf: async () => null,
     clusterView,
     clock: nodeClock,
-    held: () => all,
+    hosted: () => all,
   })
   retention.stop()
   await retention.runDueWork('changed')
@@ -116,12 +116,12 @@ test('an old event stays for the whole retention after its arrival: in memory, i
   brokers.machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': 22 } })
   brokers.createTopic('t', 1, { 'retention.ms': `${7 * DAY_MS}` }, [1])
   await brokers.start(1)
-  appendTo(brokers.held(1), batchOf({ timestamp: 1 }))
+  appendTo(brokers.hosted(1), batchOf({ timestamp: 1 }))
   const keptAfter = async (ms: number) => {
-    const held = brokers.held(1)
+    const hosted = brokers.hosted(1)
     await until(
       () => 'it is committed',
-      () => held.highWatermark === 1,
+      () => hosted.highWatermark === 1,
     )
     const { clusterView } = brokers.broker(1)
     const retention = new Retention({
@@ -131,15 +131,15 @@ test('an old event stays for the whole retention after its arrival: in memory, i
       startOf: async () => null,
       clusterView,
       clock: later(ms),
-      held: () => [held],
+      hosted: () => [hosted],
     })
     retention.stop()
     await retention.runDueWork()
-    return held.end - held.start
+    return hosted.end - hosted.start
   }
   assert.equal(await keptAfter(0), 1)
   await brokers.start(1)
-  assert.equal(brokers.held(1).log.segments.all.length, 1)
+  assert.equal(brokers.hosted(1).log.segments.all.length, 1)
   assert.deepEqual([await keptAfter(0), await keptAfter(1)], [1, 0])
 })
 
@@ -147,20 +147,20 @@ test('deleted records leave the disk after a day, although their segment has rec
   await using brokers = new Brokers()
   brokers.createTopic('t', 1, { 'retention.ms': '-1' }, [1])
   await brokers.start(1)
-  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf({ timestamp: 1 }))
+  for (let i = 0; i < 10; i++) appendTo(brokers.hosted(1), batchOf({ timestamp: 1 }))
   await until(
     () => 'they are committed',
-    () => brokers.held(1).highWatermark === 10,
+    () => brokers.hosted(1).highWatermark === 10,
   )
   await brokers.start(1)
-  const held = brokers.held(1)
-  const { bytes, arrivedAt } = held.log.segments.all[0]!
-  await held.deleteBefore(6)
+  const hosted = brokers.hosted(1)
+  const { bytes, arrivedAt } = hosted.log.segments.all[0]!
+  await hosted.deleteBefore(6)
 
   let now = 0
   const remnants = new Remnants({
     clock: { ...nodeClock, monotonic: () => now },
-    held: () => [held],
+    hosted: () => [hosted],
     rewrites: brokers.records(1).rewrites,
     hasSpace: () => true,
   })
@@ -168,12 +168,12 @@ test('deleted records leave the disk after a day, although their segment has rec
   const segmentsAt = async (ms: number) => {
     now = ms
     await remnants.runDueWork()
-    return held.log.segments.all.map(one => [one.base, one.bytes, one.arrivedAt])
+    return hosted.log.segments.all.map(one => [one.base, one.bytes, one.arrivedAt])
   }
   for (const ms of [0, DAY_MS - 1]) assert.deepEqual(await segmentsAt(ms), [[0, bytes, arrivedAt]])
   assert.deepEqual(await segmentsAt(DAY_MS), [[6, (bytes / 10) * 4, arrivedAt]])
 
   await brokers.start(1)
-  const again = brokers.held(1)
+  const again = brokers.hosted(1)
   assert.deepEqual([again.start, again.end, again.log.segments.all[0]!.base], [6, 10, 6])
 })

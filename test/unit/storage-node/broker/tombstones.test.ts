@@ -5,7 +5,7 @@ import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { countOf } from '../../../../src/shared/metadata/replication.ts'
 import { CompactedEnds } from '../../../../src/storage-node/broker/cleanup/compacted-ends.ts'
 import { Compactor } from '../../../../src/storage-node/broker/cleanup/compactor.ts'
-import type { HeldPartition } from '../../../../src/storage-node/broker/held-partition.ts'
+import type { HostedPartition } from '../../../../src/storage-node/broker/hosted-partition.ts'
 import { BROKER_LIMITS } from '../../../../src/storage-node/broker/limits.ts'
 import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
@@ -34,25 +34,25 @@ async function started(diskOfSecond?: AsyncDisk): Promise<Brokers> {
 
 /** Writes a record, and so many of another key that it is in a closed segment on these brokers. */
 async function write(brokers: Brokers, ids: readonly number[], record: Said = { key: 'other', value: '' }) {
-  const leader = brokers.held(1)
+  const leader = brokers.hosted(1)
   appendTo(leader, said([record]))
   for (let i = 0; i < 30; i++) appendTo(leader, said([{ key: 'other', value: '.'.repeat(300) }]))
   await until(
     () => 'all is committed',
-    () => ids.every(id => brokers.held(id).highWatermark === leader.end),
+    () => ids.every(id => brokers.hosted(id).highWatermark === leader.end),
   )
 
   for (const id of ids) await brokers.start(id)
   await until(
     () => 'all is committed again',
-    () => ids.every(id => brokers.held(id).highWatermark === brokers.held(id).end),
+    () => ids.every(id => brokers.hosted(id).highWatermark === brokers.hosted(id).end),
   )
 }
 
 function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
   const { clusterView, peers: served, peerClient } = brokers.broker(brokerId)
   const peers = { serve: served.serve.bind(served), ask: peerClient.ask.bind(peerClient) }
-  return new CompactedEnds({ clusterView, peers, held: () => brokers.held(brokerId) })
+  return new CompactedEnds({ clusterView, peers, hosted: () => brokers.hosted(brokerId) })
 }
 
 async function compact(brokers: Brokers, brokerId: number): Promise<void> {
@@ -61,8 +61,8 @@ async function compact(brokers: Brokers, brokerId: number): Promise<void> {
     clusterView: brokers.broker(brokerId).clusterView,
     records: brokers.records(brokerId),
     clock: nodeClock,
-    held: () => [brokers.held(brokerId)],
-    room: () => Number.POSITIVE_INFINITY,
+    hosted: () => [brokers.hosted(brokerId)],
+    space: () => Number.POSITIVE_INFINITY,
     hasSpace: () => true,
     events: { compacted() {}, notCompacted() {} },
     compactedEnds: endsOf(brokers, brokerId),
@@ -72,7 +72,7 @@ async function compact(brokers: Brokers, brokerId: number): Promise<void> {
 }
 
 async function valuesOfGone(brokers: Brokers, brokerId: number): Promise<(string | null)[]> {
-  const records = await recordsOf(brokers.held(brokerId).log)
+  const records = await recordsOf(brokers.hosted(brokerId).log)
   return records.filter(({ key }) => `${key}` === 'gone').map(({ value }) => value?.toString() ?? null)
 }
 
@@ -107,13 +107,13 @@ test('a tombstone stays while a replica is away, and until that has compacted it
 test('a replica does not say how far it is compacted to one with older metadata, which may not know all replicas', async () => {
   await using brokers = await started()
   await compact(brokers, 2)
-  const held = brokers.held(1)
-  assert.equal(await endsOf(brokers, 1).ofOthers(held), brokers.held(2).log.compaction.end)
-  assert.ok(brokers.held(2).log.compaction.end > 0)
+  const hosted = brokers.hosted(1)
+  assert.equal(await endsOf(brokers, 1).ofOthers(hosted), brokers.hosted(2).log.compaction.end)
+  assert.ok(brokers.hosted(2).log.compaction.end > 0)
 
-  const { partition } = held.replica
+  const { partition } = hosted.replica
   const replica = { partition: { ...partition, partitionEpoch: partition.partitionEpoch - 1 } }
-  const older = { topicId: held.topicId, id: held.id, replica } as HeldPartition
+  const older = { topicId: hosted.topicId, id: hosted.id, replica } as HostedPartition
   assert.equal(await endsOf(brokers, 1).ofOthers(older), 0)
 })
 
@@ -132,8 +132,8 @@ function bothInSync(brokers: Brokers): Promise<void> {
   return until(
     () => `both are in sync; faults: ${brokers.faults}`,
     () =>
-      countOf(brokers.held(1).replica.partition.isr) === 2 &&
-      brokers.held(1).durableEnd === brokers.held(2).durableEnd,
+      countOf(brokers.hosted(1).replica.partition.isr) === 2 &&
+      brokers.hosted(1).durableEnd === brokers.hosted(2).durableEnd,
   )
 }
 
@@ -165,7 +165,7 @@ test('compaction: a volume that has missed a removed tombstone is copied anew, o
   await restart(brokers, 2, volume)
   await bothInSync(brokers)
   assert.deepEqual(await valuesOfGone(brokers, 2), [])
-  assert.deepEqual(brokers.copiedAnew, [2])
+  assert.deepEqual(brokers.copiedAgain, [2])
 })
 
 test('compaction: a new copy goes on after a restart, and tells a stale volume of tombstones that it never had', async () => {
@@ -173,29 +173,29 @@ test('compaction: a new copy goes on after a restart, and tells a stale volume o
   await using _ = brokers
   const [disk, halfway] = [asyncDisk(new MemoryDisk()), Promise.withResolvers<void>()]
   brokers.answering = async () => {
-    if (!brokers.held(2).hasLog || brokers.held(2).end === 0) return
+    if (!brokers.hosted(2).hasLog || brokers.hosted(2).end === 0) return
     halfway.resolve()
     await new Promise(() => {})
   }
   await restart(brokers, 2, disk)
   await halfway.promise
-  assert.ok(brokers.held(2).end < brokers.held(1).deleteHorizon)
+  assert.ok(brokers.hosted(2).end < brokers.hosted(1).deleteHorizon)
   brokers.answering = async () => {}
   await restart(brokers, 2, disk)
   await bothInSync(brokers)
-  assert.deepEqual(brokers.copiedAnew, [])
+  assert.deepEqual(brokers.copiedAgain, [])
 
   await brokers.start(2)
   await restart(brokers, 1, volume)
   await bothInSync(brokers)
   assert.deepEqual(await valuesOfGone(brokers, 1), [])
-  assert.deepEqual(brokers.copiedAnew, [1])
+  assert.deepEqual(brokers.copiedAgain, [1])
 })
 
 test('compaction: a stale volume keeps its records while the leader has damaged ones', async () => {
   const { brokers, volume } = await volumeAway()
   await using _ = brokers
-  const isDamaged = mock.getter(brokers.held(1), 'isDamaged', () => true)
+  const isDamaged = mock.getter(brokers.hosted(1), 'isDamaged', () => true)
   await restart(brokers, 2, volume)
   await until(
     () => 'the follower says why it waits',
@@ -213,5 +213,5 @@ test('compaction: a replica that the metadata has in the ISR never discards its 
   await using _ = brokers
   await brokers.start(2, volume)
   await bothInSync(brokers)
-  assert.deepEqual(brokers.copiedAnew, [])
+  assert.deepEqual(brokers.copiedAgain, [])
 })

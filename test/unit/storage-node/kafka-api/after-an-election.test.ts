@@ -12,10 +12,10 @@ test('a new leader names no end, and calls no time too late, before it knows wha
   await using brokers = new Brokers()
   brokers.createTopic('t')
   await brokers.start(1)
-  for (const timestamp of [1, 2, 3]) appendTo(brokers.held(1), producedBatch({ timestamp }))
+  for (const timestamp of [1, 2, 3]) appendTo(brokers.hosted(1), producedBatch({ timestamp }))
   await until(
     () => 'the records are synced',
-    () => brokers.held(1).durableEnd === 3,
+    () => brokers.hosted(1).durableEnd === 3,
   )
   await brokers.start(1)
   const client = new Client(brokers.broker(1))
@@ -26,7 +26,7 @@ test('a new leader names no end, and calls no time too late, before it knows wha
   await brokers.start(2)
   await until(
     () => 'all is known to be committed',
-    () => brokers.held(1).highWatermark === 3,
+    () => brokers.hosted(1).highWatermark === 3,
   )
   assert.deepEqual(await client.offsetAt(LATEST), [NONE, 3])
   assert.deepEqual(await client.offsetAt(2), [NONE, 1])

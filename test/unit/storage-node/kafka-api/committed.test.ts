@@ -62,9 +62,9 @@ function send(brokers: Brokers, id: number, acks: number, timeoutMs = 60_000): P
 
 /** Returns the offset to which `--to latest` sets a group; nothing if the node does not know it yet. */
 async function latest(brokers: Brokers, id: number): Promise<unknown[]> {
-  const { clusterView, clock, held } = brokers.broker(id)
+  const { clusterView, clock, hosted } = brokers.broker(id)
   const context = {
-    logOf: held.bind(brokers.broker(id)),
+    logOf: hosted.bind(brokers.broker(id)),
     node: clusterView,
     clock,
   } as unknown as StorageContext
@@ -105,7 +105,7 @@ test('a consumer at the end is not sent back by a new leader that does not know 
   brokers.setStatus(2, 'ONLINE')
   await until(
     () => 'it knows',
-    () => brokers.held(1).highWatermark === 4,
+    () => brokers.hosted(1).highWatermark === 4,
   )
   assert.equal((await find(brokers, 1, LATEST)).offset, 4)
   assert.deepEqual(await latest(brokers, 1), [4])
@@ -143,15 +143,15 @@ test('a search for a time in the middle of a batch finds the record there', asyn
   const record = { key: null, value: Buffer.from('x') }
   const times = [5, 7, 9]
   appendTo(
-    brokers.held(1),
+    brokers.hosted(1),
     batchWith(
       times.map(timestamp => ({ ...record, timestamp })),
       { timestamp: 5 },
     ),
   )
-  appendTo(brokers.held(1), batchWith([record], { timestamp: 20 }))
+  appendTo(brokers.hosted(1), batchWith([record], { timestamp: 20 }))
   brokers.setStatus(2, 'OFFLINE')
-  await new Promise(resolve => brokers.held(1).whenCommitted(4, resolve))
+  await new Promise(resolve => brokers.hosted(1).whenCommitted(4, resolve))
   const found = await Promise.all([5, 6, 9, 10, 21].map(time => find(brokers, 1, time)))
   assert.deepEqual(
     found.map(({ offset }) => offset),
@@ -170,14 +170,14 @@ test('a fetch that waits for more sees what came while another partition was rea
     return Object.assign(file, { read: (...to: Parameters<typeof read>) => reads().then(() => read(...to)) })
   }
   await brokers.start(1, { ...disk, open })
-  appendTo(brokers.held(1, 't', 1), producedBatch())
+  appendTo(brokers.hosted(1, 't', 1), producedBatch())
   // A restart moves the batch into a segment. The fetch then has to read the disk.
   await brokers.start(1)
   reads = async () => {
     reads = () => Promise.resolve()
-    const held = brokers.held(1)
-    appendTo(held, producedBatch({ payload: 'x'.repeat(900) }))
-    await new Promise(resolve => held.whenCommitted(1, resolve))
+    const hosted = brokers.hosted(1)
+    appendTo(hosted, producedBatch({ payload: 'x'.repeat(900) }))
+    await new Promise(resolve => hosted.whenCommitted(1, resolve))
   }
   const partitions = [0, 1].map(partition => ({ ...wanted(0), partition }))
   const topics = [{ name: 't', topicId: NO_UUID, partitions }]

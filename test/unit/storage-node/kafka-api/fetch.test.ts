@@ -18,18 +18,18 @@ async function alone(): Promise<Brokers> {
 }
 
 async function append(brokers: Brokers, ...batches: readonly Buffer[]): Promise<void> {
-  const held = brokers.held(1)
-  for (const batch of batches) appendTo(held, Buffer.from(batch))
+  const hosted = brokers.hosted(1)
+  for (const batch of batches) appendTo(hosted, Buffer.from(batch))
   await until(
     () => 'the records are committed',
-    () => held.highWatermark === held.end,
+    () => hosted.highWatermark === hosted.end,
   )
 }
 
 test('a client that has read records which the log has lost is told where the two part', async () => {
   await using brokers = await alone()
   await append(brokers, batchOf(), batchOf())
-  const before = brokers.held(1).replica.epoch
+  const before = brokers.hosted(1).replica.epoch
   brokers.setStatus(1, 'OFFLINE')
   brokers.setStatus(1, 'ONLINE')
   await append(brokers, batchOf())
@@ -151,7 +151,7 @@ test('a session hears of deleted records, and of another leader', async () => {
   const { brokers, next } = session
   await append(brokers, batchOf())
   await next([{ fetchOffset: 1 }])
-  await brokers.held(1).deleteBefore(1)
+  await brokers.hosted(1).deleteBefore(1)
   assert.equal((await next()).topics[0]!.partitions[0]!.logStartOffset, 1)
   const waiting = next([], { maxWaitMs: 60_000 })
   brokers.setStatus(1, 'OFFLINE')

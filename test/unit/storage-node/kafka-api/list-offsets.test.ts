@@ -27,7 +27,7 @@ test('a search by time reads one log after the other, however many partitions a 
       })
     },
   })
-  for (let i = 0; i < 20; i++) appendTo(brokers.held(1), batchOf({ timestamp: i }))
+  for (let i = 0; i < 20; i++) appendTo(brokers.hosted(1), batchOf({ timestamp: i }))
   await brokers.start(1)
 
   const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: 7 }

@@ -24,7 +24,7 @@ test('a partition whose batch is damaged refuses it, and the others take theirs'
     [NONE, 0],
   ])
   assert.deepEqual(
-    [0, 1, 2].map(partition => brokers.held(1, 't', partition).end),
+    [0, 1, 2].map(partition => brokers.hosted(1, 't', partition).end),
     [1, 0, 1],
   )
 })
@@ -36,7 +36,7 @@ test('with too few replicas in sync the leader takes records with acks=1, and sh
   brokers.setStatus(2, 'OFFLINE')
   const client = new Client(brokers.broker(1))
   assert.deepEqual(await client.produce([producedBatch()]), [[NOT_ENOUGH_REPLICAS, -1]])
-  assert.equal(brokers.held(1).end, 0)
+  assert.equal(brokers.hosted(1).end, 0)
   assert.deepEqual(await client.produce([producedBatch()], 1), [[NONE, 0]])
   assert.deepEqual((await client.fetch([{}])).topics[0]!.partitions[0]!.records, [])
 
@@ -60,7 +60,7 @@ test('a batch that the next leader has already is answered with its offset, and 
   const next = new Client(brokers.broker(2))
   for (const [offset, batch] of batches.entries())
     assert.deepEqual(await next.produce([batch]), [[NONE, offset]])
-  assert.equal(brokers.held(2).end, 3)
+  assert.equal(brokers.hosted(2).end, 3)
 })
 
 for (const acks of [-1, 1])
@@ -75,15 +75,15 @@ for (const acks of [-1, 1])
     const partitions = [producedBatch(), inTransaction].map((records, index) => ({ index, records }))
     const request = { transactionalId: 'x', acks, timeoutMs: 60_000, topics: [{ name: 't', partitions }] }
     const answering = handleProduce.handle(context, request, callOf(9))
-    assert.equal(brokers.held(1).end, 1)
+    assert.equal(brokers.hosted(1).end, 1)
 
     brokers.setStatus(1, 'OFFLINE')
     await brokers.start(2)
-    appendTo(brokers.held(2), producedBatch({ payload: 'of the new leader' }))
+    appendTo(brokers.hosted(2), producedBatch({ payload: 'of the new leader' }))
     brokers.setStatus(1, 'ONLINE')
     await until(
       () => 'the old leader has the record of the new one',
-      () => brokers.held(1).highWatermark === 1,
+      () => brokers.hosted(1).highWatermark === 1,
     )
     verified.resolve(NONE)
     assert.deepEqual(

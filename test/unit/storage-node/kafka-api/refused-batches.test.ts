@@ -36,7 +36,7 @@ test('batches behind one that found too few replicas get the same error, though 
   brokers.setStatus(2, 'ONLINE')
   await until(
     () => 'both are in sync',
-    () => brokers.held(1).replica.isCommitting,
+    () => brokers.hosted(1).replica.isCommitting,
   )
   await expectCode(client, [6, 9], NOT_ENOUGH_REPLICAS)
   await expectCode(client, [3, 6, 9, 12], NONE)

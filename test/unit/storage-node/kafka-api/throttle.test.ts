@@ -68,7 +68,7 @@ test('a client that is held up, and opens with a version that we lack, can read 
     return { heldMs, answer: answer && Buffer.concat(answer as Buffer[]).toString('hex') }
   }
   const free = await answerWith([])
-  const held = await answerWith([{ clientId: null, limits: { request_percentage: 1e-9 } }])
-  assert.deepEqual([free.heldMs, held.heldMs], [0, 1_000])
-  assert.equal(held.answer, free.answer)
+  const hosted = await answerWith([{ clientId: null, limits: { request_percentage: 1e-9 } }])
+  assert.deepEqual([free.heldMs, hosted.heldMs], [0, 1_000])
+  assert.equal(hosted.answer, free.answer)
 })

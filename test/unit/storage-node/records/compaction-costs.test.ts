@@ -50,7 +50,7 @@ test('it needs the room of one segment, and says so if even that is missing', as
   const { disk, segment, compact, log } = await opened()
   for (let i = 0; i < 6; i++) await segment([...keyed(100, 1), ...keyed(14 * i, 14)])
   const { bytes } = log
-  const error = await compact({ room: () => 10_000 })
+  const error = await compact({ space: () => 10_000 })
   assert.match(
     `${error}`,
     /NoRoom: its next segment needs 14\.\d KB while it is rewritten, and the disk has room for 10/i,
@@ -63,7 +63,7 @@ test('it needs the room of one segment, and says so if even that is missing', as
       filesIn(disk, '/data/logs').reduce((sum, path) => sum + disk.readFile(path).length, 0),
     )
   }
-  assert.equal(await compact({ room: () => 15_000 }), null)
+  assert.equal(await compact({ space: () => 15_000 }), null)
   assert.ok(most > bytes && most < bytes + 15_000, `${most} bytes for ${bytes}`)
 })
 

@@ -18,17 +18,17 @@ function schema(subject: string, id: number) {
 
 test('a change is not appended behind a record that its writer has not seen', async () => {
   const appended: Buffer[] = []
-  const held = {
+  const hosted = {
     knowsCommitted: true,
     end: 6,
     appendAsLeader: (batch: Buffer): object => ({
       kind: 'appended',
-      endOffset: held.end + appended.push(batch),
+      endOffset: hosted.end + appended.push(batch),
     }),
     whenCommitted: (_: number, then: (isCommitted: boolean) => void) => then(true),
   }
   const log = new LeaderLog(
-    brokerWith({ led: () => ({ held }), capacity() {}, writeFault: null, expiryClock: { epoch: () => 0 } }),
+    brokerWith({ led: () => ({ hosted }), capacity() {}, writeFault: null, expiryClock: { epoch: () => 0 } }),
   )
   const append = (offset: number) => log.append([schema('a', 1)], offset, () => {})
   await assert.rejects(append(5), { code: 'REGISTRY_UNAVAILABLE', message: /not committed yet/ })

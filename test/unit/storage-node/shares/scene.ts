@@ -33,7 +33,7 @@ export class Scene {
     const { partition } = this
     partition.expireTimers(this.now)
     const owner = { name, isSession: name.startsWith('m'), lockMs: LOCK_MS, request: '', call: 'c' }
-    const [grant, taken] = [new Grant(owner, partition.suspectsHeldBy(owner)), [] as number[]]
+    const [grant, taken] = [new Grant(owner, partition.suspectsLockedBy(owner)), [] as number[]]
     for (
       let offset = partition.nextFor(grant.suspects);
       offset < this.end && taken.length < max;

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   abortedByUs,
+  addPartitionsToTxn,
   completed,
   type Decision,
-  decided,
-  decidedWithEpoch,
-  extended,
+  endTxn,
+  endTxnWithEpoch,
+  initProducerId,
   needsNewId,
   type Owner,
-  owned,
   ownerOf,
   type Transaction,
   writeFault,
@@ -27,13 +27,13 @@ function kept(decision: Decision): Transaction {
 }
 
 function initProducer(known: Transaction | null, claim: Owner | null = null, newId = 7): Decision {
-  return owned(known, { claim, timeoutMs: TIMEOUT_MS, newId }, 1)
+  return initProducerId(known, { claim, timeoutMs: TIMEOUT_MS, newId }, 1)
 }
 
 /** Returns a transaction of producer 7 in its first epoch. The producer has written to partition 1. */
 function ongoing(): Transaction {
   const transaction = kept(initProducer(null))
-  return kept(extended(transaction, transaction, partitions(1), 2))
+  return kept(addPartitionsToTxn(transaction, transaction, partitions(1), 2))
 }
 
 test('the first producer has a new id, and each one that comes later the next epoch', () => {
@@ -47,7 +47,7 @@ test('a producer that comes while another one has a transaction open aborts and 
   const aborting = kept(initProducer(open))
   assert.deepEqual([aborting.state, aborting.producerEpoch], ['PrepareAbort', 1])
   assert.equal(initProducer(aborting), 'CONCURRENT_TRANSACTIONS')
-  assert.equal(decided(aborting, open, true, 3), 'PRODUCER_FENCED')
+  assert.equal(endTxn(aborting, open, true, 3), 'PRODUCER_FENCED')
   assert.equal(kept(initProducer(completed(aborting, 3))).producerEpoch, 2)
 })
 
@@ -71,41 +71,41 @@ test('after the last epoch comes another id', () => {
 test('a decision that comes again is answered the same, and the other one is refused', () => {
   for (const isCommitted of [true, false]) {
     const open = ongoing()
-    const ending = kept(decided(open, open, isCommitted, 3))
-    assert.equal(decided(ending, open, isCommitted, 4), 'CONCURRENT_TRANSACTIONS')
-    assert.equal(decided(ending, open, !isCommitted, 4), 'INVALID_TXN_STATE')
+    const ending = kept(endTxn(open, open, isCommitted, 3))
+    assert.equal(endTxn(ending, open, isCommitted, 4), 'CONCURRENT_TRANSACTIONS')
+    assert.equal(endTxn(ending, open, !isCommitted, 4), 'INVALID_TXN_STATE')
     const over = completed(ending, 4)
-    assert.equal(decided(over, open, isCommitted, 5), over)
-    assert.equal(decided(over, open, !isCommitted, 5), 'INVALID_TXN_STATE')
+    assert.equal(endTxn(over, open, isCommitted, 5), over)
+    assert.equal(endTxn(over, open, !isCommitted, 5), 'INVALID_TXN_STATE')
   }
   const empty = kept(initProducer(null))
-  assert.equal(decided(empty, empty, true, 2), 'INVALID_TXN_STATE')
+  assert.equal(endTxn(empty, empty, true, 2), 'INVALID_TXN_STATE')
 })
 
 test('a producer writes only where it has said so, and while the transaction is open', () => {
   const open = ongoing()
   assert.equal(writeFault(open, open, partitions(1)), null)
   assert.equal(writeFault(open, open, partitions(1, 2)), 'INVALID_TXN_STATE')
-  assert.equal(extended(open, open, partitions(1), 3), open, 'there is nothing to keep')
-  const more = kept(extended(open, open, partitions(2), 3))
+  assert.equal(addPartitionsToTxn(open, open, partitions(1), 3), open, 'there is nothing to keep')
+  const more = kept(addPartitionsToTxn(open, open, partitions(2), 3))
   assert.equal(writeFault(more, open, partitions(1, 2)), null)
   assert.equal(more.startedAt, open.startedAt)
 
-  const ending = kept(decided(more, open, true, 4))
+  const ending = kept(endTxn(more, open, true, 4))
   assert.equal(writeFault(ending, open, partitions(1)), 'CONCURRENT_TRANSACTIONS')
   const over = completed(ending, 5)
   assert.equal(writeFault(over, open, partitions(1)), 'INVALID_TXN_STATE')
-  const next = kept(extended(over, open, partitions(3), 6))
+  const next = kept(addPartitionsToTxn(over, open, partitions(3), 6))
   assert.equal(writeFault(next, open, partitions(1)), 'INVALID_TXN_STATE', 'that was the one before')
 })
 
 test('whoever is not known, or not any more, is refused', () => {
   const open = ongoing()
   const stranger = { producerId: 9, producerEpoch: 0 }
-  assert.equal(extended(null, stranger, partitions(1), 3), 'INVALID_PRODUCER_ID_MAPPING')
-  assert.equal(extended(open, stranger, partitions(1), 3), 'INVALID_PRODUCER_ID_MAPPING')
+  assert.equal(addPartitionsToTxn(null, stranger, partitions(1), 3), 'INVALID_PRODUCER_ID_MAPPING')
+  assert.equal(addPartitionsToTxn(open, stranger, partitions(1), 3), 'INVALID_PRODUCER_ID_MAPPING')
   const timedOut = abortedByUs(open, 3)
-  assert.equal(extended(timedOut, open, partitions(1), 3), 'PRODUCER_FENCED')
+  assert.equal(addPartitionsToTxn(timedOut, open, partitions(1), 3), 'PRODUCER_FENCED')
   assert.equal(abortedByUs(timedOut, 4), timedOut)
 })
 
@@ -114,11 +114,11 @@ test('each transaction has an epoch of its own, and what comes late is fenced', 
     const open = ongoing()
     const [first, next] = [ownerOf(open), { producerId: 7, producerEpoch: 1 }]
     const end = (known: Transaction, owner: Owner, isCommitted: boolean) =>
-      decidedWithEpoch(known, owner, { isCommitted, newId: -1 }, 3)
+      endTxnWithEpoch(known, owner, { isCommitted, newId: -1 }, 3)
     const ending = kept(end(open, first, isCommitted))
     assert.deepEqual([ownerOf(ending), ending.state], [next, isCommitted ? 'PrepareCommit' : 'PrepareAbort'])
-    assert.equal(extended(ending, first, partitions(2), 4), 'PRODUCER_FENCED')
-    assert.equal(extended(ending, next, partitions(2), 4), 'CONCURRENT_TRANSACTIONS')
+    assert.equal(addPartitionsToTxn(ending, first, partitions(2), 4), 'PRODUCER_FENCED')
+    assert.equal(addPartitionsToTxn(ending, next, partitions(2), 4), 'CONCURRENT_TRANSACTIONS')
     assert.equal(end(ending, next, false), 'CONCURRENT_TRANSACTIONS')
 
     assert.equal(end(ending, first, isCommitted), 'CONCURRENT_TRANSACTIONS')
@@ -127,7 +127,7 @@ test('each transaction has an epoch of its own, and what comes late is fenced', 
     assert.equal(end(over, first, isCommitted), over, 'its answer was lost')
     assert.equal(end(over, first, !isCommitted), 'INVALID_TXN_STATE')
 
-    const after = kept(extended(over, next, partitions(2), 5))
+    const after = kept(addPartitionsToTxn(over, next, partitions(2), 5))
     assert.equal(end(after, first, isCommitted), 'PRODUCER_FENCED')
     assert.equal(
       end(kept(initProducer(over)), first, isCommitted),
@@ -139,7 +139,7 @@ test('each transaction has an epoch of its own, and what comes late is fenced', 
 
 test('a transaction in which nothing was written can be aborted, and is not committed', () => {
   const end = (known: Transaction, isCommitted: boolean) =>
-    decidedWithEpoch(known, ownerOf(known), { isCommitted, newId: -1 }, 3)
+    endTxnWithEpoch(known, ownerOf(known), { isCommitted, newId: -1 }, 3)
   const empty = kept(initProducer(null))
   assert.equal(end(empty, true), 'INVALID_TXN_STATE')
   const over = completed(kept(end(empty, false)), 4)
@@ -151,18 +151,18 @@ test('a transaction in which nothing was written can be aborted, and is not comm
 test('a transaction in the last epoch is ended in the one that is left for fencing, and the next one has another id', () => {
   const worn = { ...ongoing(), producerEpoch: 32_766 }
   const [last, next] = [ownerOf(worn), { producerId: 8, producerEpoch: 0 }]
-  const ending = kept(decidedWithEpoch(worn, last, { isCommitted: true, newId: 8 }, 3))
+  const ending = kept(endTxnWithEpoch(worn, last, { isCommitted: true, newId: 8 }, 3))
   assert.deepEqual([ending.producerId, ending.producerEpoch, ownerOf(ending)], [7, 32_767, next])
-  assert.equal(extended(ending, next, partitions(1), 4), 'CONCURRENT_TRANSACTIONS')
+  assert.equal(addPartitionsToTxn(ending, next, partitions(1), 4), 'CONCURRENT_TRANSACTIONS')
   const over = completed(ending, 4)
   assert.deepEqual(ownerOf(over), next)
-  assert.equal(decidedWithEpoch(over, last, { isCommitted: true, newId: 9 }, 5), over, 'its answer was lost')
-  assert.equal(kept(extended(over, next, partitions(1), 5)).state, 'Ongoing')
+  assert.equal(endTxnWithEpoch(over, last, { isCommitted: true, newId: 9 }, 5), over, 'its answer was lost')
+  assert.equal(kept(addPartitionsToTxn(over, next, partitions(1), 5)).state, 'Ongoing')
 })
 
 test('in a clone, a transactional id from before it gets a new producer id, once', () => {
   const inClone = (known: Transaction, newId: number) =>
-    kept(owned(known, { claim: null, timeoutMs: TIMEOUT_MS, newId, clonedAt: 100 }, 200))
+    kept(initProducerId(known, { claim: null, timeoutMs: TIMEOUT_MS, newId, clonedAt: 100 }, 200))
   const aborted = completed(inClone(ongoing(), 8), 200)
   const first = inClone(aborted, 8)
   assert.deepEqual(ownerOf(first), { producerId: 8, producerEpoch: 0 })

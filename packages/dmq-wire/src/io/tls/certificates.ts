@@ -20,7 +20,7 @@ export function readTlsFolder(folder: string): PemFiles {
   return { cert: read(TLS_FILES.cert), key: read(TLS_FILES.key), ca: read(TLS_FILES.ca) }
 }
 
-/** The certificates that are in force. They can be read anew while the node runs. */
+/** The certificates that are in force. They can be read again while the node runs. */
 export class Certificates {
   readonly #read: () => PemFiles
   readonly #check: (files: PemFiles) => CertificateSet

@@ -5,12 +5,12 @@ import type { RestRequest } from '../request.ts'
 import { requestOf } from '../request.ts'
 import * as routes from '../routes.ts'
 import { CHANGES_BYTES_MAX, STATUS_LIMITS } from '../status-limits.ts'
+import type { Failover, WriteOutcome } from './idempotent-writer.ts'
 import { RequestFailed } from './request-failed.ts'
-import type { Failover, WriteOutcome } from './ticket-writer.ts'
 
 /** Sends changes of jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
 export class ChangeWriter {
-  readonly hasTicket = true
+  readonly hasIdempotencyToken = true
   readonly #empty
   readonly #id = crypto.randomUUID()
   #request = 0

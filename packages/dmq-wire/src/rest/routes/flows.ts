@@ -1,6 +1,6 @@
-import { scheduleNameOf } from '../../base/schedule-name.ts'
+import { queueLogNameOf } from '../../base/queue-log-name.ts'
 import { onGroup, onTopic } from '../../security/acl.ts'
-import { needsOfKind, onStatuses } from '../change-needs.ts'
+import { onStatuses, permissionsForKind } from '../change-needs.ts'
 import {
   CancelFlowBody,
   CancelledFlow,
@@ -21,7 +21,7 @@ export const readChildren = storageRoute({
   path: '/queues/:groupId/tracked/children',
   needs: rights(({ params, body }, access) =>
     typeof body.lock === 'number'
-      ? needsOfKind(access, textIn(params.groupId), 'work')
+      ? permissionsForKind(access, textIn(params.groupId), 'work')
       : [onStatuses(access, 'READ', textIn(params.groupId))],
   ),
   audit: 'use',
@@ -58,7 +58,9 @@ export const cancelFlowAtStorage = storageRoute({
   name: 'cancelFlow',
   method: 'POST',
   path: '/queues/:groupId/flow/cancel',
-  needs: rights(({ params, query }, access) => needsOfKind(access, nameOf(params.groupId, query), 'operate')),
+  needs: rights(({ params, query }, access) =>
+    permissionsForKind(access, nameOf(params.groupId, query), 'operate'),
+  ),
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {
@@ -80,7 +82,7 @@ export const awaitFlowAtStorage = storageRoute({
   needs: rights(({ params, query }, access) => {
     const queue = nameOf(params.groupId, query)
     const ofWorkers = onGroup('DESCRIBE', queue)
-    return [access.isGranted(ofWorkers) ? ofWorkers : onTopic('DESCRIBE', scheduleNameOf(queue))]
+    return [access.isGranted(ofWorkers) ? ofWorkers : onTopic('DESCRIBE', queueLogNameOf(queue))]
   }),
   nameInQuery: 'groupId',
   audit: 'use',

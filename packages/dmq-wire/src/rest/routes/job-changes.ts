@@ -1,7 +1,7 @@
-import { scheduleNameOf } from '../../base/schedule-name.ts'
+import { queueLogNameOf } from '../../base/queue-log-name.ts'
 import { onTopic } from '../../security/acl.ts'
 import { fieldsOf } from '../change-kind.ts'
-import { needsOfChanges, needsOfKind, onStatuses } from '../change-needs.ts'
+import { onStatuses, permissionsForChanges, permissionsForKind } from '../change-needs.ts'
 import { ChangesAnswer, ChangesBody } from '../job-change-schemas.ts'
 import { EventsAnswer, EventsBody, ReadAnswer, ReadBody } from '../job-read-schemas.ts'
 import { QueueParams } from '../job-schemas.ts'
@@ -14,7 +14,7 @@ export const changeTrackedJobs = storageRoute({
   name: 'changeTrackedJobs',
   method: 'POST',
   path: '/queues/:groupId/tracked/change',
-  needs: rights(({ params, body }, access) => needsOfChanges(access, textIn(params.groupId), body)),
+  needs: rights(({ params, body }, access) => permissionsForChanges(access, textIn(params.groupId), body)),
   audit: 'use',
   bodyBytesMax: CHANGES_BYTES_MAX,
   schema: {
@@ -50,7 +50,7 @@ export const readJobEvents = storageRoute({
   name: 'readJobEvents',
   method: 'POST',
   path: '/queues/:groupId/tracked/events',
-  needs: rights(({ params }) => [onTopic('READ', scheduleNameOf(textIn(params.groupId)))]),
+  needs: rights(({ params }) => [onTopic('READ', queueLogNameOf(textIn(params.groupId)))]),
   audit: 'use',
   isIdempotent: true,
   schema: {
@@ -68,8 +68,8 @@ export const tellPresence = storageRoute({
   path: '/queues/:groupId/tracked/presence',
   needs: rights(({ params, body }, access) =>
     fieldsOf(body.client).role === 'events'
-      ? [onTopic('READ', scheduleNameOf(textIn(params.groupId)))]
-      : needsOfKind(access, textIn(params.groupId), 'work'),
+      ? [onTopic('READ', queueLogNameOf(textIn(params.groupId)))]
+      : permissionsForKind(access, textIn(params.groupId), 'work'),
   ),
   audit: 'use',
   isIdempotent: true,

@@ -10,7 +10,7 @@ import {
   ReceiveInOrderBody,
 } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
-import { groupRight, nameOf, rights, textIn } from '../needs.ts'
+import { groupPermission, nameOf, rights, textIn } from '../needs.ts'
 import { storageRoute } from '../route.ts'
 import { CHANGES_BYTES_MAX } from '../status-limits.ts'
 
@@ -65,7 +65,7 @@ export const acknowledgeJobs = storageRoute({
   name: 'acknowledgeJobs',
   method: 'POST',
   path: '/queues/:groupId/acknowledge',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   audit: 'use',
   bodyBytesMax: CHANGES_BYTES_MAX,

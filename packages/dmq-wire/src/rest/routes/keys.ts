@@ -1,4 +1,4 @@
-import { needsOfKind, onStatuses } from '../change-needs.ts'
+import { onStatuses, permissionsForKind } from '../change-needs.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { KeyList, KeysQuery, KeyView, SetKeyBody } from '../key-schemas.ts'
 import { NameQuery } from '../named-path.ts'
@@ -27,7 +27,9 @@ export const setKeyAtStorage = storageRoute({
   name: 'setKey',
   method: 'POST',
   path: '/queues/:groupId/keys',
-  needs: rights(({ params, query }, access) => needsOfKind(access, nameOf(params.groupId, query), 'operate')),
+  needs: rights(({ params, query }, access) =>
+    permissionsForKind(access, nameOf(params.groupId, query), 'operate'),
+  ),
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {

@@ -14,7 +14,15 @@ import {
   Redriven,
 } from '../letter-schemas.ts'
 import { NameQuery } from '../named-path.ts'
-import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, STORAGE_NODES, textIn } from '../needs.ts'
+import {
+  evenIfOpen,
+  groupPermission,
+  METADATA_NODES,
+  nameOf,
+  rights,
+  STORAGE_NODES,
+  textIn,
+} from '../needs.ts'
 import {
   ChangedJob,
   ChangeJobBody,
@@ -149,7 +157,7 @@ export const describeQueueAtStorage = storageRoute({
   name: 'describeQueue',
   method: 'GET',
   path: '/queues/:groupId',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'A queue: its settings, its workers, and its jobs by state in each partition.',
@@ -164,7 +172,7 @@ export const listJobsAtStorage = storageRoute({
   name: 'listJobs',
   method: 'GET',
   path: '/queues/:groupId/jobs',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -180,7 +188,7 @@ export const searchJobsAtStorage = storageRoute({
   name: 'searchJobs',
   method: 'GET',
   path: '/queues/:groupId/search',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -198,7 +206,7 @@ export const changeJobsAtStorage = storageRoute({
   name: 'changeJobs',
   method: 'POST',
   path: '/queues/:groupId/change-jobs',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {
@@ -217,7 +225,7 @@ export const replayQueueAtStorage = storageRoute({
   name: 'replayQueue',
   method: 'POST',
   path: '/queues/:groupId/replay',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'Makes new jobs of events that a queue has read before. No other queue runs them.',
@@ -236,7 +244,7 @@ export const listLettersAtStorage = storageRoute({
   name: 'listLetters',
   method: 'GET',
   path: '/queues/:groupId/letters',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -253,7 +261,7 @@ export const countReasonsAtStorage = storageRoute({
   name: 'countReasons',
   method: 'GET',
   path: '/queues/:groupId/reasons',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -272,7 +280,7 @@ export const findJobAtStorage = storageRoute({
   name: 'findJob',
   method: 'GET',
   path: '/queues/:groupId/job',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -289,7 +297,7 @@ export const showOldestJobsAtStorage = storageRoute({
   name: 'showOldestJobs',
   method: 'GET',
   path: '/queues/:groupId/oldest',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'Finds the oldest unfinished jobs of a queue, which an explanation names.',
@@ -304,7 +312,7 @@ export const showOutcomesAtStorage = storageRoute({
   name: 'showOutcomes',
   method: 'GET',
   path: '/queues/:groupId/outcomes',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   audit: 'use',
   schema: {
@@ -322,7 +330,7 @@ function changingJob(verb: 'retry' | 'remove', summary: string) {
     name: `${verb}Job`,
     method: 'POST',
     path: `/queues/:groupId/${verb}`,
-    needs: groupRight('READ'),
+    needs: groupPermission('READ'),
     nameInQuery: 'groupId',
     schema: {
       summary,
@@ -353,7 +361,7 @@ function pausing(verb: 'pause' | 'resume', summary: string) {
     name: `${verb}Queue`,
     method: 'POST',
     path: `/queues/:groupId/${verb}`,
-    needs: groupRight('ALTER_CONFIGS'),
+    needs: groupPermission('ALTER_CONFIGS'),
     nameInQuery: 'groupId',
     isIdempotent: true,
     mayBePassedOn: true,
@@ -382,7 +390,7 @@ export const limitQueue = metadataRoute({
   name: 'limitQueue',
   method: 'POST',
   path: '/queues/:groupId/limits',
-  needs: groupRight('ALTER_CONFIGS'),
+  needs: groupPermission('ALTER_CONFIGS'),
   nameInQuery: 'groupId',
   isIdempotent: true,
   mayBePassedOn: true,
@@ -404,7 +412,7 @@ export const redriveQueue = metadataRoute({
   name: 'redriveQueue',
   method: 'POST',
   path: '/queues/:groupId/redrive',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   isIdempotent: true,
   schema: {
@@ -422,7 +430,7 @@ export const purgeQueue = metadataRoute({
   name: 'purgeQueue',
   method: 'POST',
   path: '/queues/:groupId/purge',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   mayBePassedOn: true,
   schema: {

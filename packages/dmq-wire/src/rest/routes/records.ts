@@ -1,6 +1,6 @@
 import Type, { type Static, type TSchema } from 'typebox'
 import type { LinesResponse } from '../lines.ts'
-import { topicRight } from '../needs.ts'
+import { topicPermission } from '../needs.ts'
 import {
   DeletedRecords,
   DeletionQuery,
@@ -25,7 +25,7 @@ export const readRecords = storageRoute({
   name: 'readRecords',
   method: 'GET',
   path: '/records/:topic',
-  needs: topicRight('READ'),
+  needs: topicPermission('READ'),
   audit: 'use',
   schema: {
     summary: 'Records of a topic, of all partitions, as lines of JSON.',
@@ -41,7 +41,7 @@ export const writeRecords = storageRoute({
   name: 'writeRecords',
   method: 'POST',
   path: '/records/:topic',
-  needs: topicRight('WRITE'),
+  needs: topicPermission('WRITE'),
   audit: 'use',
   bodyBytesMax: WRITE_BYTES_MAX,
   bodyType: LINES,
@@ -60,7 +60,7 @@ export const deleteRecords = storageRoute({
   name: 'deleteRecords',
   method: 'DELETE',
   path: '/records/:topic',
-  needs: topicRight('DELETE'),
+  needs: topicPermission('DELETE'),
   schema: {
     summary: 'Deletes the records before an offset or a time, on all replicas.',
     params: RecordsParams,

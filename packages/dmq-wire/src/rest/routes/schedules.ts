@@ -1,9 +1,9 @@
 import Type, { type Static } from 'typebox'
-import { type Need, onCluster, onTopic } from '../../security/acl.ts'
+import { onCluster, onTopic, type Permission } from '../../security/acl.ts'
 import { closed, described } from '../fields.ts'
 import { flag, positive } from '../job-fields.ts'
 import type { Grants } from '../needs.ts'
-import { rights, textIn, topicRight } from '../needs.ts'
+import { rights, textIn, topicPermission } from '../needs.ts'
 import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
 import { relayed, storageRoute } from '../route.ts'
@@ -115,7 +115,7 @@ export const moveScheduledJob = storageRoute({
   name: 'moveScheduledJob',
   method: 'POST',
   path: '/schedules/:topic/move',
-  needs: topicRight('WRITE'),
+  needs: topicPermission('WRITE'),
   audit: 'use',
   isIdempotent: true,
   schema: {
@@ -149,7 +149,7 @@ export const sendUniqueJobs = storageRoute({
   name: 'sendUniqueJobs',
   method: 'POST',
   path: '/schedules/:topic/unique',
-  needs: topicRight('WRITE'),
+  needs: topicPermission('WRITE'),
   audit: 'use',
   bodyBytesMax: WRITE_BYTES_MAX + 1_024,
   isIdempotent: true,
@@ -168,7 +168,7 @@ export const sendUniqueJobs = storageRoute({
 })
 
 /** An operator lists and pauses repeating jobs, and sees none of their values. */
-function toPause(access: Pick<Grants, 'isGranted'>, topic: string): Need {
+function toPause(access: Pick<Grants, 'isGranted'>, topic: string): Permission {
   return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'WRITE', topic)
 }
 
@@ -190,7 +190,7 @@ export const listRepeats = storageRoute({
 export const relayedListRepeats = relayed(listRepeats)
 
 /** Their handlers tell the audit log what has changed. Every process may define its jobs at each start, and the body has a value. */
-const OF_REPEATS = { needs: topicRight('WRITE'), audit: 'none', isIdempotent: true } as const
+const OF_REPEATS = { needs: topicPermission('WRITE'), audit: 'none', isIdempotent: true } as const
 
 export const defineRepeat = storageRoute({
   ...OF_REPEATS,

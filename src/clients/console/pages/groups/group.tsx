@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import type { GroupView, SharePartition } from '../../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
-import { useRead, useRights } from '../../api/use-read.ts'
+import { usePermissions, useRead } from '../../api/use-read.ts'
 import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
 import { Charts } from '../../parts/charts.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -20,7 +20,7 @@ type Offset = GroupView['offsets'][number]
 
 export function GroupPage({ group }: { readonly group: string }): VNode {
   const { data, error } = useRead(requestOf(routes.describeGroup, ofGroup(group)))
-  const rights = useRights({ group })?.group ?? []
+  const rights = usePermissions({ group })?.group ?? []
   return (
     <>
       <Title name={group} above={<a href="#/groups">Groups</a>}>

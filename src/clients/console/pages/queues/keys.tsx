@@ -69,7 +69,7 @@ function KeyList({
       ...view,
       name: typeof view.key === 'string' ? `=${view.key}` : `${i}`,
     })) ?? []
-  // A phone has room for the columns of one question.
+  // A phone has space for the columns of one question.
   const [ofBacklog, ofFailures] = by === 'failures' || by === 'dead' ? ['wide', ''] : ['', 'wide']
   const actionsOf = (view: KeyView): VNode | false =>
     typeof view.key === 'string' && (

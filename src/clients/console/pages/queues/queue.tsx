@@ -6,7 +6,7 @@ import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
-import { useRead, useRights } from '../../api/use-read.ts'
+import { usePermissions, useRead } from '../../api/use-read.ts'
 import { Empty, Facts, Problem, Tabs, Title } from '../../parts/basics.tsx'
 import { Charts } from '../../parts/charts.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -51,9 +51,9 @@ export function QueuePage({
   readonly tab?: string | undefined
 }): VNode | null {
   const { data: queue, error } = useRead(requestOf(routes.describeQueue, ofGroup(name)))
-  const onGroup = useRights({ group: name })?.group ?? []
+  const onGroup = usePermissions({ group: name })?.group ?? []
   const schedule = queue?.schedule?.topic
-  const onSchedule = useRights(schedule === undefined ? null : { topic: schedule })?.topic ?? []
+  const onSchedule = usePermissions(schedule === undefined ? null : { topic: schedule })?.topic ?? []
   const rights = {
     onQueue: onGroup.includes('READ'),
     onSchedule: onSchedule.includes('WRITE'),

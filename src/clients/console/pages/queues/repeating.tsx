@@ -10,7 +10,7 @@ import { outcomesQueryOf } from '../../../../shared/protocol/rest/client/repeat-
 import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { queueRequest, typedRequest, write } from '../../api/client.ts'
-import { useRead, useRights } from '../../api/use-read.ts'
+import { usePermissions, useRead } from '../../api/use-read.ts'
 import { Command, Empty, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Table } from '../../parts/table.tsx'
@@ -120,7 +120,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       },
     }),
   )
-  const rights = useRights({ topic })
+  const rights = usePermissions({ topic })
   const mayWrite = rights?.topic.includes('WRITE') === true
   const mayChange = mayWrite || rights?.cluster.includes('ALTER') === true
   const repeats = data?.repeats ?? []

@@ -1,5 +1,5 @@
+import { IdempotentWriter } from 'dmq-wire/rest/client/idempotent-writer'
 import { RequestFailed } from 'dmq-wire/rest/client/request-failed'
-import { TicketWriter } from 'dmq-wire/rest/client/ticket-writer'
 import { lineIn } from 'dmq-wire/rest/lines'
 import type { NewRecordLine, ReadLine, RecordLine, RecordsQuery } from 'dmq-wire/rest/record-schemas'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -48,7 +48,7 @@ export async function writeOne(
   record: NewRecordLine,
   goesOn: (failure: RequestFailed) => boolean,
 ): Promise<Place> {
-  const { results, failure } = await new TicketWriter(topic, routes.relayedWriteRecords).write(
+  const { results, failure } = await new IdempotentWriter(topic, routes.relayedWriteRecords).write(
     JSON.stringify(record),
     {
       ask,

@@ -9,7 +9,7 @@ import { href } from '../../state/route.ts'
 import { bytesOf, contentToShow, type Reading, shown } from '../../text/content.ts'
 import { count, size } from '../../text/numbers.ts'
 import { download, readOne, whole } from './record-api.ts'
-import { letterIn, RetryLetter } from './retry-letter.tsx'
+import { parseDeadLetter, RetryLetter } from './retry-letter.tsx'
 import { SendAgain } from './write-record.tsx'
 
 const SHOWN_BYTES = 1024 * 1024
@@ -62,7 +62,7 @@ export function RecordDialog({ topic, place, reading, mayWrite, close }: Props):
       download(`${topic}-${partition}-${offset}.${part}`, bytesOf((await whole(topic, record!))[part]!)),
     )
   const headers = record?.headers.slice(0, HEADERS_SHOWN).map((header, i) => ({ ...header, i })) ?? []
-  const letter = record && letterIn(record)
+  const letter = record && parseDeadLetter(record)
   const headerCount = record?.cut?.headers ?? record?.headers.length ?? 0
   return (
     <Dialog title={`${topic}-${partition} at offset ${offset}`} close={close} isWide>

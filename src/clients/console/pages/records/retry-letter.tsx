@@ -5,20 +5,20 @@ import { NO_PARTITION } from 'dmq-wire/rest/job-limits'
 import type { RecordLine } from 'dmq-wire/rest/record-schemas'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { LETTER_HEADERS } from '../../../../shared/protocol/kafka/dead-letter.ts'
+import { DEAD_LETTER_HEADERS } from '../../../../shared/protocol/kafka/dead-letter.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, write } from '../../api/client.ts'
-import { useRights } from '../../api/use-read.ts'
+import { usePermissions } from '../../api/use-read.ts'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
 import { onceApplied } from '../queues/jobs/await-flow.ts'
 
 type Letter = { readonly queue: string; readonly runId: string }
 
 /** Null: the record is no dead letter of a queue. That of a share group has the partition of its record. */
-export function letterIn({ headers }: RecordLine): Letter | null {
+export function parseDeadLetter({ headers }: RecordLine): Letter | null {
   const [queue, partition, runId] = [
-    LETTER_HEADERS.group,
-    LETTER_HEADERS.partition,
+    DEAD_LETTER_HEADERS.group,
+    DEAD_LETTER_HEADERS.partition,
     SCHEDULE_HEADERS.runId,
   ].map(name => headers.findLast(header => header.name === name)?.value)
   return typeof queue === 'string' && typeof runId === 'string' && partition === `${NO_PARTITION}`
@@ -29,7 +29,7 @@ export function letterIn({ headers }: RecordLine): Letter | null {
 /** To send a dead letter again would only add another one. */
 export function RetryLetter({ letter: { queue, ...body } }: { readonly letter: Letter }): VNode | null {
   const [outcome, setOutcome] = useState('')
-  const mayRetry = useRights({ group: queue })?.group.includes('READ') === true
+  const mayRetry = usePermissions({ group: queue })?.group.includes('READ') === true
   const run = async (): Promise<void> => {
     const { job, isChanged } = await onceApplied(
       queue,

@@ -46,7 +46,7 @@ const NOTHING: Found = { records: [], read: 0, progress: null, isBusy: true, err
 /** What outlasts one request. `next`: where a search goes on. `position`: where a live one does. */
 type Kept = { found: Found; next?: string | undefined; position: ReadPosition }
 
-/** Reads records while the component is there. With another `round` it begins anew, and so does a search when the `layout` of its topic changes. */
+/** Reads records while the component is there. With another `round` it begins again, and so does a search when the `layout` of its topic changes. */
 export function useSearch(
   topic: string,
   wanted: Wanted,

@@ -7,7 +7,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { positionText } from '../../../../shared/base/position-text.ts'
 import { apiErrorOf } from '../../api/client.ts'
 import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
-import { Choice, Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
+import { Choice, Field, numberIn, parsePairs, useFields } from '../../parts/fields.tsx'
 import { href } from '../../state/route.ts'
 import { type Place, whole, writeOne } from './record-api.ts'
 
@@ -46,7 +46,7 @@ function useWrite(): [Outcome, (topic: string, record: NewRecordLine) => Promise
 export function WriteRecord({ topic, close }: Closable & { readonly topic: string }): VNode {
   const [fields, bind] = useFields({ key: '', kind: 'text', value: '', headers: '', partition: '' })
   const [written, write] = useWrite()
-  const headers = pairsIn(fields.headers).map(([name, value]) => ({ name, value }))
+  const headers = parsePairs(fields.headers).map(([name, value]) => ({ name, value }))
   const record = {
     key: fields.key === '' ? null : fields.key,
     value: fields.kind === 'null' ? null : fields.value,

@@ -7,7 +7,7 @@ import { asTyped, write } from '../../api/client.ts'
 import { useSession } from '../../api/session.ts'
 import { Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, useWork } from '../../parts/dialog.tsx'
-import { Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
+import { Field, numberIn, parsePairs, useFields } from '../../parts/fields.tsx'
 import { PartitionChanges } from '../../parts/partition-changes.tsx'
 import { go, href } from '../../state/route.ts'
 import type { PlanView } from '../brokers/plans.tsx'
@@ -19,7 +19,7 @@ export function CreateTopic({ close }: Closable): VNode {
     replicas: '',
     config: '',
   })
-  const config = pairsIn(fields.config).map(([name, value]) => [name, value.trim()] as const)
+  const config = parsePairs(fields.config).map(([name, value]) => [name, value.trim()] as const)
   const topic = {
     topicName: fields.name.trim(),
     numPartitions: numberIn(fields.partitions),

@@ -7,7 +7,7 @@ import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { CreatePartitionsBody, UpdateTopicBody } from '../../../../shared/protocol/rest/schemas.ts'
 import { asTyped, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
-import { NoRight, Problem } from '../../parts/basics.tsx'
+import { NoPermission, Problem } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
 import { Field, numberIn, useFields } from '../../parts/fields.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
@@ -67,7 +67,7 @@ export function Settings({
         )}
       </div>
       <Problem error={error} />
-      {!may('DESCRIBE_CONFIGS') && <NoRight to="see these settings" />}
+      {!may('DESCRIBE_CONFIGS') && <NoPermission to="see these settings" />}
       {data && (
         <Table
           label="Settings"

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { typedRequest } from '../../api/client.ts'
-import { useRead, useRights } from '../../api/use-read.ts'
-import { Empty, Facts, NoRight, Problem, Tabs, Title } from '../../parts/basics.tsx'
+import { usePermissions, useRead } from '../../api/use-read.ts'
+import { Empty, Facts, NoPermission, Problem, Tabs, Title } from '../../parts/basics.tsx'
 import { Charts } from '../../parts/charts.tsx'
 import { Opener } from '../../parts/dialog.tsx'
 import { href } from '../../state/route.ts'
@@ -27,7 +27,7 @@ export function TopicPage({
 }): VNode {
   const { data, error } = useRead(typedRequest(routes.topicFigures, { query: { name: topic } }))
   const tab = TABS.some(name => name.toLowerCase() === given) ? given : 'records'
-  const rights = useRights({ topic })
+  const rights = usePermissions({ topic })
   const figures = data?.topics[0]
   const may = (operation: string): boolean => rights?.topic.includes(operation) === true
   const tabs = TABS.map(
@@ -65,7 +65,7 @@ export function TopicPage({
             (may('READ') ? (
               <Records figures={figures} mayWrite={may('WRITE')} />
             ) : (
-              <NoRight to="read these records; their offsets, times and sizes are under Partitions" />
+              <NoPermission to="read these records; their offsets, times and sizes are under Partitions" />
             ))}
           {tab === 'partitions' && <Partitions topic={topic} />}
           {tab === 'groups' && <GroupList topic={topic} />}

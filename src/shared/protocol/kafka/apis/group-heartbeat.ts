@@ -1,7 +1,7 @@
 import { i16, i32, text } from '../fields.ts'
 import { api } from './api.ts'
 
-/** Tells that a member of a group lives. The answer says whether it has to join anew. */
+/** Tells that a member of a group lives. The answer says whether it has to join again. */
 export const groupHeartbeat = api({
   key: 12,
   name: 'Heartbeat',

@@ -17,7 +17,7 @@ export class BlockMemory {
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, length)
   }
 
-  /** Returns memory that begins with the block, and has room for so much output from {@link outputStart} on. */
+  /** Returns memory that begins with the block, and has space for so much output from {@link outputStart} on. */
   static with(block: Buffer, outputBytes: number): BlockMemory {
     const length = outputStart(block) + outputBytes + OVERRUN_BYTES
     if (BlockMemory.#shared.bytes.length < length)

@@ -15,8 +15,8 @@ const AFTER_LITERALS_MIN = 8
  * ends with its literals.
  */
 export function lz4Block(block: Buffer, bytesMax: number): Buffer {
-  const room = Math.min(bytesMax, RATIO_MAX * block.length)
-  const memory = BlockMemory.with(block, room)
+  const space = Math.min(bytesMax, RATIO_MAX * block.length)
+  const memory = BlockMemory.with(block, space)
   const { bytes, view } = memory
   const end = block.length
   const start = outputStart(block)
@@ -26,7 +26,7 @@ export function lz4Block(block: Buffer, bytesMax: number): Buffer {
     if (literals === LONGER)
       do literals += bytes[at]!
       while (bytes[at++] === 255 && at < end)
-    if (at + literals > end || to + literals > start + room) break
+    if (at + literals > end || to + literals > start + space) break
     memory.copy(at, to, literals)
     at += literals
     to += literals
@@ -39,7 +39,7 @@ export function lz4Block(block: Buffer, bytesMax: number): Buffer {
     if (length === LONGER + MATCH_BYTES_MIN)
       do length += bytes[at]!
       while (bytes[at++] === 255 && at < end)
-    if (distance === 0 || distance > to - start || to + length > start + room) break
+    if (distance === 0 || distance > to - start || to + length > start + space) break
     memory.copy(to - distance, to, length)
     to += length
   }

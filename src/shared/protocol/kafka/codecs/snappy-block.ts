@@ -25,8 +25,8 @@ export function snappyBytes(block: Buffer): number {
  * distance of 11, 16 or 32 bits. The other bits are its length.
  */
 export function snappyBlock(block: Buffer): Buffer {
-  const room = snappyBytes(block)
-  const memory = BlockMemory.with(block, room)
+  const space = snappyBytes(block)
+  const memory = BlockMemory.with(block, space)
   const { bytes, view } = memory
   const end = block.length
   const start = outputStart(block)
@@ -57,11 +57,11 @@ export function snappyBlock(block: Buffer): Buffer {
       at += 1 << (kind - 1)
       from = to - distance
     }
-    if (at > end || to + length > start + room)
+    if (at > end || to + length > start + space)
       throw new Error('a block ends too early, or has more bytes than it declares')
     memory.copy(from, to, length)
     to += length
   }
-  if (to < start + room) throw new Error(`a block declares ${room} bytes, and has ${to - start}`)
+  if (to < start + space) throw new Error(`a block declares ${space} bytes, and has ${to - start}`)
   return bytes.subarray(start, to)
 }

@@ -29,7 +29,7 @@ type Engine = {
       outputBytes: number,
     ): void
   }
-  /** After a write: the room that is left in the output, and the input that is not read yet. */
+  /** After a write: the space that is left in the output, and the input that is not read yet. */
   readonly _writeState: Uint32Array
   close(): void
 }
@@ -75,13 +75,13 @@ function privateDecoder({ create, flush }: ZlibCodec): Decoder {
       for (let left = compressed.length; ;) {
         engine._handle.writeSync(flush, compressed, compressed.length - left, left, output, 0, CHUNK_BYTES)
         if (fault !== undefined) throw new Error(fault)
-        const room = engine._writeState[0]!
+        const space = engine._writeState[0]!
         const unread = engine._writeState[1]!
-        if (room === CHUNK_BYTES && unread === left && unread > 0)
+        if (space === CHUNK_BYTES && unread === left && unread > 0)
           throw new Error(`${unread} bytes follow the compressed data`)
         left = unread
-        yield output.subarray(0, CHUNK_BYTES - room)
-        if (room > 0 && left === 0) break
+        yield output.subarray(0, CHUNK_BYTES - space)
+        if (space > 0 && left === 0) break
       }
       isReusable = idle === undefined
     } finally {

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { EVERY } from 'dmq-wire/security/acl'
 import { QUEUE_TOPIC } from '../../../metadata/topic-config.ts'
 
@@ -11,7 +11,7 @@ export async function topicsOfQueues(
 ): Promise<Map<string, string>> {
   const topics = new Map<string, string>()
   for (const queue of new Set(queues.filter(name => !name.endsWith(EVERY)))) {
-    const topic = (await describe(scheduleNameOf(queue)))?.config[QUEUE_TOPIC]
+    const topic = (await describe(queueLogNameOf(queue)))?.config[QUEUE_TOPIC]
     if (topic) topics.set(queue, topic)
   }
   return topics

@@ -1,5 +1,5 @@
 import { BrokerSchema } from 'dmq-wire/rest/broker-schemas'
-import { ALL_NODES, clusterRight, STORAGE_NODES } from 'dmq-wire/rest/needs'
+import { ALL_NODES, clusterPermission, STORAGE_NODES } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import { StorageControllerHeartbeatAnswer, StorageControllerHeartbeatBody } from '../isr-schemas.ts'
@@ -22,7 +22,7 @@ export const describeBroker = metadataRoute({
   name: 'describeBroker',
   method: 'GET',
   path: '/brokers/:brokerId',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'A broker.',
     params: BrokerParams,
@@ -35,7 +35,7 @@ export const drain = metadataRoute({
   name: 'drain',
   method: 'POST',
   path: '/brokers/:brokerId/drain',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'The broker hands leadership over where another can take it, and gets no new replicas.',
     params: BrokerParams,
@@ -48,7 +48,7 @@ export const undrain = metadataRoute({
   name: 'undrain',
   method: 'DELETE',
   path: '/brokers/:brokerId/drain',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'The broker is no longer drained or decommissioned.',
     params: BrokerParams,
@@ -61,7 +61,7 @@ export const decommission = metadataRoute({
   name: 'decommission',
   method: 'POST',
   path: '/brokers/:brokerId/decommission',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'The broker is drained, and its replicas move to others.',
     params: BrokerParams,
@@ -74,7 +74,7 @@ export const describeDrain = metadataRoute({
   name: 'describeDrain',
   method: 'GET',
   path: '/brokers/:brokerId/drain',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'How far a drain or decommission is, and why what is left is not moved yet.',
     params: BrokerParams,
@@ -87,7 +87,7 @@ export const describeDecommission = metadataRoute({
   name: 'describeDecommission',
   method: 'GET',
   path: '/brokers/:brokerId/decommission',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'How far a drain or decommission is, and why what is left is not moved yet.',
     params: BrokerParams,
@@ -168,7 +168,7 @@ export const unregisterBroker = metadataRoute({
   name: 'unregisterBroker',
   method: 'DELETE',
   path: '/brokers/:brokerId',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   mayBePassedOn: true,
   schema: {
     summary: 'Removes a broker permanently; refused while it holds replicas.',

@@ -1,5 +1,5 @@
 import { NameQuery } from 'dmq-wire/rest/named-path'
-import { clusterRight, groupRight, STORAGE_NODES, transactionRight } from 'dmq-wire/rest/needs'
+import { clusterPermission, groupPermission, STORAGE_NODES, transactionPermission } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import { GroupList, GroupParams, GroupView, ResetAnswer, ResetBody } from '../group-schemas.ts'
@@ -38,7 +38,7 @@ export const describeGroup = metadataRoute({
   name: 'describeGroup',
   method: 'GET',
   path: '/consumer-groups/:groupId',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'A consumer group: its members, what it has committed, and how far it lags behind.',
@@ -52,7 +52,7 @@ export const resetGroup = metadataRoute({
   name: 'resetGroup',
   method: 'POST',
   path: '/consumer-groups/:groupId/offsets',
-  needs: groupRight('READ'),
+  needs: groupPermission('READ'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'Sets from where a group without members goes on. `dryRun` tells, and changes nothing.',
@@ -67,7 +67,7 @@ export const deleteGroup = metadataRoute({
   name: 'deleteGroup',
   method: 'DELETE',
   path: '/consumer-groups/:groupId',
-  needs: groupRight('DELETE'),
+  needs: groupPermission('DELETE'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'Forgets a consumer group that has no members, with all that it has committed.',
@@ -81,7 +81,7 @@ export const listQuotas = metadataRoute({
   name: 'listQuotas',
   method: 'GET',
   path: '/quotas',
-  needs: clusterRight('DESCRIBE_CONFIGS'),
+  needs: clusterPermission('DESCRIBE_CONFIGS'),
   schema: {
     summary: "Quotas: what Kafka's clients may use of each storage node.",
     querystring: ReadQuery,
@@ -93,7 +93,7 @@ export const changeQuota = metadataRoute({
   name: 'changeQuota',
   method: 'PATCH',
   path: '/quotas',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   mayBePassedOn: true,
   mayBeBatched: true,
   schema: {
@@ -119,7 +119,7 @@ export const describeTransaction = metadataRoute({
   name: 'describeTransaction',
   method: 'GET',
   path: '/transactions/:transactionalId',
-  needs: transactionRight('DESCRIBE'),
+  needs: transactionPermission('DESCRIBE'),
   nameInQuery: 'transactionalId',
   schema: {
     summary: 'A transactional id: its producer, and the transaction that is open.',
@@ -133,7 +133,7 @@ export const abortTransaction = metadataRoute({
   name: 'abortTransaction',
   method: 'DELETE',
   path: '/transactions/:transactionalId',
-  needs: transactionRight('WRITE'),
+  needs: transactionPermission('WRITE'),
   nameInQuery: 'transactionalId',
   schema: {
     summary: 'Aborts the open transaction, and fences its producer.',
@@ -147,7 +147,7 @@ export const resolveTransaction = metadataRoute({
   name: 'resolveTransaction',
   method: 'POST',
   path: '/topics/:name/partitions/:id/lost-transactions/:firstOffset',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Commits or aborts a transaction whose outcome nobody knows, in one partition.',
     params: LostTransactionParams,

@@ -1,4 +1,4 @@
-import { ALL_NODES, clusterRight, rights, textIn } from 'dmq-wire/rest/needs'
+import { ALL_NODES, clusterPermission, rights, textIn } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import { onCluster, onGroup } from 'dmq-wire/security/acl'
@@ -13,7 +13,7 @@ export const describeCluster = metadataRoute({
   name: 'describeCluster',
   method: 'GET',
   path: '/cluster',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Everything: brokers, and topics with their partitions.',
     querystring: ReadQuery,
@@ -25,7 +25,7 @@ export const summarizeCluster = metadataRoute({
   name: 'summarizeCluster',
   method: 'GET',
   path: '/cluster/summary',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'The same in a few numbers: as large with a million partitions as with one.',
     querystring: ReadQuery,
@@ -37,7 +37,7 @@ export const listConfigs = metadataRoute({
   name: 'listConfigs',
   method: 'GET',
   path: '/configs',
-  needs: clusterRight('DESCRIBE_CONFIGS'),
+  needs: clusterPermission('DESCRIBE_CONFIGS'),
   schema: {
     summary: "Configs that are set for all brokers, by Kafka's names.",
     querystring: ReadQuery,
@@ -103,7 +103,7 @@ export const updateFeatures = metadataRoute({
   name: 'updateFeatures',
   method: 'POST',
   path: '/features',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   mayBePassedOn: true,
   schema: {
     summary:

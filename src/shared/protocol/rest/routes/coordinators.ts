@@ -1,5 +1,5 @@
 import { NameQuery } from 'dmq-wire/rest/named-path'
-import { clusterRight, evenIfOpen, METADATA_NODES, nameOf, rights } from 'dmq-wire/rest/needs'
+import { clusterPermission, evenIfOpen, METADATA_NODES, nameOf, rights } from 'dmq-wire/rest/needs'
 import { storageRoute } from 'dmq-wire/rest/route'
 import { onCluster, onGroup, onTransaction } from 'dmq-wire/security/acl'
 import { CommitBody, GroupAnswer, GroupList, GroupParams } from '../group-schemas.ts'
@@ -10,7 +10,7 @@ export const listCoordinatedGroups = storageRoute({
   name: 'groups',
   method: 'GET',
   path: '/consumer-groups',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: { summary: 'Consumer groups that this node coordinates.', response: { 200: GroupList } },
 })
 
@@ -62,7 +62,7 @@ export const listCoordinatedTransactions = storageRoute({
   name: 'transactions',
   method: 'GET',
   path: '/transactions',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Transactional ids that this node coordinates.',
     response: { 200: TransactionList },

@@ -1,4 +1,4 @@
-import { clusterRight, topicRight } from 'dmq-wire/rest/needs'
+import { clusterPermission, topicPermission } from 'dmq-wire/rest/needs'
 import { RecordsParams } from 'dmq-wire/rest/record-schemas'
 import { storageRoute } from 'dmq-wire/rest/route'
 import Type from 'typebox'
@@ -17,7 +17,7 @@ export const copyRecords = storageRoute({
   name: 'copyRecords',
   method: 'POST',
   path: '/copies/:topic',
-  needs: topicRight('WRITE'),
+  needs: topicPermission('WRITE'),
   audit: 'use',
   bodyBytesMax: PIECES_BYTES_MAX,
   bodyType: PIECES,
@@ -39,7 +39,7 @@ export const copyGroups = storageRoute({
   name: 'copyGroups',
   method: 'POST',
   path: '/copied-groups',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   audit: 'change',
   bodyBytesMax: 32 * 2 ** 20,
   isIdempotent: true,
@@ -55,7 +55,7 @@ export const copyShares = storageRoute({
   name: 'copyShares',
   method: 'POST',
   path: '/copied-shares',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   audit: 'change',
   bodyBytesMax: 64 * 2 ** 20,
   isIdempotent: true,

@@ -1,4 +1,4 @@
-import { clusterRight } from 'dmq-wire/rest/needs'
+import { clusterPermission } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import {
@@ -20,7 +20,7 @@ export const electLeaders = metadataRoute({
   name: 'electLeaders',
   method: 'POST',
   path: '/elections',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   mayBePassedOn: true,
   schema: {
     summary:
@@ -35,7 +35,7 @@ export const describeThrottle = metadataRoute({
   name: 'describeThrottle',
   method: 'GET',
   path: '/reassignments/throttle',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary:
       'How many partitions are moved at a time, how many wait, and how fast they are copied. The controller answers: it is configured for it.',
@@ -47,7 +47,7 @@ export const setThrottle = metadataRoute({
   name: 'setThrottle',
   method: 'PATCH',
   path: '/reassignments/throttle',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   mayBePassedOn: true,
   schema: {
     summary:
@@ -62,7 +62,7 @@ export const listReassignments = metadataRoute({
   name: 'listReassignments',
   method: 'GET',
   path: '/reassignments',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Partitions whose replicas are being moved, or are to be, and what each waits for.',
     querystring: ReadQuery,
@@ -74,7 +74,7 @@ export const alterReassignments = metadataRoute({
   name: 'alterReassignments',
   method: 'POST',
   path: '/reassignments',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   mayBePassedOn: true,
   schema: {
     summary:
@@ -89,7 +89,7 @@ export const cancelReassignment = metadataRoute({
   name: 'cancelReassignment',
   method: 'DELETE',
   path: '/reassignments/:topic/:partition',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   mayBePassedOn: true,
   schema: {
     summary: 'Cancels the move of a partition: its replicas are those of before.',
@@ -103,7 +103,7 @@ export const rebalance = metadataRoute({
   name: 'rebalance',
   method: 'POST',
   path: '/rebalance',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Evens out replicas and leaders: a plan with a reason for each move; without dryRun it starts.',
     body: RebalanceBody,
@@ -116,7 +116,7 @@ export const describeRebalance = metadataRoute({
   name: 'describeRebalance',
   method: 'GET',
   path: '/rebalance',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary:
       'Whether a rebalance is under way. The controller answers: below level 2 of metadata.version only it knows.',
@@ -128,7 +128,7 @@ export const stopRebalance = metadataRoute({
   name: 'stopRebalance',
   method: 'DELETE',
   path: '/rebalance',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Ends a rebalance: moves that were begun go on, no others follow.',
     querystring: WriteQuery,

@@ -1,4 +1,4 @@
-import { clusterRight } from 'dmq-wire/rest/needs'
+import { clusterPermission } from 'dmq-wire/rest/needs'
 import { rootRoute } from 'dmq-wire/rest/route'
 import { ReadinessSchema } from '../schemas.ts'
 
@@ -25,7 +25,7 @@ export const metrics = rootRoute({
   name: 'metrics',
   method: 'GET',
   path: '/metrics',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Numbers of this process for Prometheus; docs/reference/metrics.md lists them.',
     response: {

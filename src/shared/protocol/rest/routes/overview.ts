@@ -1,6 +1,13 @@
 import type { LinesResponse } from 'dmq-wire/rest/lines'
 import { NameQuery } from 'dmq-wire/rest/named-path'
-import { clusterRight, groupRight, rights, textIn, topicRight, WHOLE_METADATA } from 'dmq-wire/rest/needs'
+import {
+  clusterPermission,
+  groupPermission,
+  rights,
+  textIn,
+  topicPermission,
+  WHOLE_METADATA,
+} from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import { onCluster, onGroup, onTopic } from 'dmq-wire/security/acl'
@@ -58,7 +65,7 @@ export const explainBroker = metadataRoute({
   name: 'explainBroker',
   method: 'GET',
   path: '/explain/broker/:brokerId',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'What is not as it should be with a broker, since when, and why.',
     params: BrokerParams,
@@ -71,7 +78,7 @@ export const explainPartition = metadataRoute({
   name: 'explainPartition',
   method: 'GET',
   path: '/explain/partition/:topic/:id',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'What is not as it should be with a partition, since when, and why.',
     params: ExplainPartitionParams,
@@ -84,7 +91,7 @@ export const explainGroup = metadataRoute({
   name: 'explainGroup',
   method: 'GET',
   path: '/explain/group/:groupId',
-  needs: groupRight('DESCRIBE'),
+  needs: groupPermission('DESCRIBE'),
   nameInQuery: 'groupId',
   schema: {
     summary: 'Why a consumer group or a queue stands still or lags.',
@@ -153,7 +160,7 @@ export const showOverview = metadataRoute({
   name: 'showOverview',
   method: 'GET',
   path: '/overview',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary:
       'The verdict with its findings, the quorum, and the brokers. Every node answers, also without a controller.',
@@ -165,7 +172,7 @@ export const explainCluster = metadataRoute({
   name: 'explainCluster',
   method: 'GET',
   path: '/explain',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Whether everything is served; if not, what, since when, why, and what to do.',
     response: { 200: ClusterFindings },
@@ -176,7 +183,7 @@ export const listServers = metadataRoute({
   name: 'listServers',
   method: 'GET',
   path: '/servers',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary:
       'Whether the cluster can do without each server now, and which are down or behind. Only the controller answers.',
@@ -213,7 +220,7 @@ export const plan = metadataRoute({
   name: 'plan',
   method: 'POST',
   path: '/plan',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   isIdempotent: true,
   schema: {
     summary:
@@ -232,7 +239,7 @@ export const showQuorum = metadataRoute({
   name: 'showQuorum',
   method: 'GET',
   path: '/quorum',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary:
       'The members of the quorum, as this node sees them. It needs no cluster key, and names no data directories.',

@@ -1,4 +1,4 @@
-import { clusterRight, evenIfOpen, METADATA_NODES } from 'dmq-wire/rest/needs'
+import { clusterPermission, evenIfOpen, METADATA_NODES } from 'dmq-wire/rest/needs'
 import { raftRoute } from 'dmq-wire/rest/route'
 import {
   AppendAnswer,
@@ -34,7 +34,7 @@ export const addMember = raftRoute({
   name: 'addMember',
   method: 'POST',
   path: '/members',
-  needs: evenIfOpen(clusterRight('ALTER')),
+  needs: evenIfOpen(clusterPermission('ALTER')),
   schema: {
     summary:
       'Adds a metadata node as learner, or makes a learner a voter, in place of another one if `replaces` says so.',
@@ -50,7 +50,7 @@ export const removeMember = raftRoute({
   name: 'removeMember',
   method: 'DELETE',
   path: '/members/:id',
-  needs: evenIfOpen(clusterRight('ALTER')),
+  needs: evenIfOpen(clusterPermission('ALTER')),
   schema: {
     summary: 'Removes a learner or a voter.',
     params: MemberParams,
@@ -86,7 +86,7 @@ export const describeQuorum = raftRoute({
   name: 'describeQuorum',
   method: 'GET',
   path: '/status',
-  needs: evenIfOpen(clusterRight('DESCRIBE')),
+  needs: evenIfOpen(clusterPermission('DESCRIBE')),
   schema: {
     summary:
       'The Raft state of this node; the leader also knows how far each member is. Needs proof of the cluster key.',
@@ -110,7 +110,7 @@ export const transferLeadership = raftRoute({
   name: 'transferLeadership',
   method: 'POST',
   path: '/transfer',
-  needs: evenIfOpen(clusterRight('ALTER')),
+  needs: evenIfOpen(clusterPermission('ALTER')),
   schema: {
     summary: 'Hands leadership to a voter, or to the one that is furthest.',
     body: TransferBody,

@@ -1,8 +1,15 @@
 // The REST API of Confluent's Schema Registry. Storage nodes serve it at their root, and metadata nodes relay it.
 
-import { clusterRight, evenIfOpen, METADATA_NODES, rights, textIn, type Unchecked } from 'dmq-wire/rest/needs'
+import {
+  clusterPermission,
+  evenIfOpen,
+  METADATA_NODES,
+  rights,
+  textIn,
+  type Unchecked,
+} from 'dmq-wire/rest/needs'
 import { registryRoute, relayed, storageRoute } from 'dmq-wire/rest/route'
-import type { Need, Operation } from 'dmq-wire/security/acl'
+import type { Operation, Permission } from 'dmq-wire/security/acl'
 import { onCluster } from 'dmq-wire/security/acl'
 import Type from 'typebox'
 import {
@@ -20,7 +27,7 @@ import {
   Verdict,
   VersionParams,
 } from '../registry-schemas.ts'
-import { readingRight, settingsRight, subjectRight } from '../subject-rights.ts'
+import { readPermission, settingsPermission, subjectPermission } from '../subject-rights.ts'
 
 const Names = Type.Array(Type.String())
 const Numbers = Type.Array(Type.Integer())
@@ -29,26 +36,26 @@ const Text = { description: 'the schema itself' }
 const SENDS_SCHEMA = { method: 'POST', bodyBytesMax: 4 * 1024 * 1024, isIdempotent: true } as const
 
 const onSubject = (operation: Operation) =>
-  rights(({ params }) => [subjectRight(operation, textIn(params.subject))])
-const CHANGES_SETTINGS = rights(({ params }) => [settingsRight(textIn(params.subject))])
+  rights(({ params }) => [subjectPermission(operation, textIn(params.subject))])
+const CHANGES_SETTINGS = rights(({ params }) => [settingsPermission(textIn(params.subject))])
 const READS_SUBJECT = rights(request => [
-  readingRight(textIn(request.params.subject)),
+  readPermission(textIn(request.params.subject)),
   ...ofReferences(request),
 ])
 
 /** Messages about a schema tell of the types that it refers to. */
-function ofReferences({ body: { references } }: Unchecked): Need[] {
+function ofReferences({ body: { references } }: Unchecked): Permission[] {
   const subjects = Array.isArray(references) ? references.map(reference => textIn(reference?.subject)) : []
-  return [...new Set(subjects)].map(readingRight)
+  return [...new Set(subjects)].map(readPermission)
 }
 
 /** Ids belong to the whole cluster, so an import needs a right on that. */
-const ofImport = (isImport: boolean): Need[] => (isImport ? [onCluster('ALTER_CONFIGS')] : [])
+const ofImport = (isImport: boolean): Permission[] => (isImport ? [onCluster('ALTER_CONFIGS')] : [])
 
 /** Who may not change the level of a subject may not pass it by either. */
-function ofForce({ params, query }: Unchecked): Need[] {
+function ofForce({ params, query }: Unchecked): Permission[] {
   const isForced = [query.force].flat().some(flag => String(flag).toLowerCase() === 'true')
-  return isForced ? [subjectRight('ALTER_CONFIGS', textIn(params.subject))] : []
+  return isForced ? [subjectPermission('ALTER_CONFIGS', textIn(params.subject))] : []
 }
 
 export const registryRoot = registryRoute({
@@ -251,7 +258,7 @@ export const registerSchema = registryRoute({
   name: 'registerSchema',
   path: '/subjects/:subject/versions',
   needs: rights(request => [
-    subjectRight('WRITE', textIn(request.params.subject)),
+    subjectPermission('WRITE', textIn(request.params.subject)),
     ...ofReferences(request),
     ...ofForce(request),
     ...ofImport(typeof request.body.id === 'number' && request.body.id > 0),
@@ -344,7 +351,7 @@ export const setRegistryConfig = registryRoute({
   name: 'setRegistryConfig',
   method: 'PUT',
   path: '/config',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   schema: {
     summary: 'Sets the compatibility level of the registry.',
     querystring,
@@ -357,7 +364,7 @@ export const resetRegistryConfig = registryRoute({
   name: 'resetRegistryConfig',
   method: 'DELETE',
   path: '/config',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   schema: {
     summary: 'Removes the compatibility level of the registry, and answers with what it was.',
     querystring,
@@ -417,7 +424,7 @@ export const setRegistryMode = registryRoute({
   name: 'setRegistryMode',
   method: 'PUT',
   path: '/mode',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   schema: {
     summary: 'Sets the mode of the registry.',
     querystring,
@@ -430,7 +437,7 @@ export const resetRegistryMode = registryRoute({
   name: 'resetRegistryMode',
   method: 'DELETE',
   path: '/mode',
-  needs: clusterRight('ALTER_CONFIGS'),
+  needs: clusterPermission('ALTER_CONFIGS'),
   schema: {
     summary: 'Removes the mode of the registry, and answers with what it was.',
     querystring,
@@ -456,7 +463,7 @@ export const setSubjectMode = registryRoute({
   method: 'PUT',
   path: '/mode/:subject',
   needs: rights(({ params, body }) => [
-    settingsRight(textIn(params.subject)),
+    settingsPermission(textIn(params.subject)),
     ...ofImport(textIn(body.mode).toUpperCase() === 'IMPORT'),
   ]),
   isIdempotent: true,

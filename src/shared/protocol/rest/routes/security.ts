@@ -1,4 +1,4 @@
-import { clusterRight, METADATA_NODES } from 'dmq-wire/rest/needs'
+import { clusterPermission, METADATA_NODES } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute, storageRoute } from 'dmq-wire/rest/route'
 import { FindingsSchema } from '../history-schemas.ts'
@@ -25,7 +25,7 @@ export const listAcls = metadataRoute({
   name: 'listAcls',
   method: 'GET',
   path: '/security/acls',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'ACLs: who may do what. The query is a filter.',
     querystring: AclsQuery,
@@ -37,7 +37,7 @@ export const addAcls = metadataRoute({
   name: 'addAcls',
   method: 'POST',
   path: '/security/acls',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   bodyBytesMax: BODY_BYTES_MAX,
   mayBePassedOn: true,
   schema: {
@@ -52,7 +52,7 @@ export const removeAcls = metadataRoute({
   name: 'removeAcls',
   method: 'POST',
   path: '/security/acls/delete',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   bodyBytesMax: BODY_BYTES_MAX,
   mayBePassedOn: true,
   schema: {
@@ -67,7 +67,7 @@ export const suggestAcls = metadataRoute({
   name: 'suggestAcls',
   method: 'GET',
   path: '/security/acls/suggestions',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'ACLs that would allow what the nodes have refused, or would have, since they started.',
     response: { 200: Suggestions },
@@ -78,7 +78,7 @@ export const explainAccess = metadataRoute({
   name: 'explainAccess',
   method: 'GET',
   path: '/explain/access/:user',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'What a user may do with a resource, which rule decides that, and what would allow it.',
     params: UserParams,
@@ -91,7 +91,7 @@ export const describeSecurity = metadataRoute({
   name: 'describeSecurity',
   method: 'GET',
   path: '/security',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'The security mode, the certificates of all nodes, and the clients without TLS or login.',
     response: { 200: SecurityView },
@@ -102,7 +102,7 @@ export const changeSecurity = metadataRoute({
   name: 'changeSecurity',
   method: 'PATCH',
   path: '/security',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   schema: {
     summary:
       'Takes a step towards a secure cluster, or back. A step that would cut somebody off names them, and needs force.',
@@ -116,7 +116,7 @@ export const listRevocations = metadataRoute({
   name: 'listRevocations',
   method: 'GET',
   path: '/security/revocations',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Disabled users, deleted users and revoked certificates, the oldest first.',
     querystring: ReadQuery,
@@ -128,7 +128,7 @@ export const changeRevocations = metadataRoute({
   name: 'changeRevocations',
   method: 'PATCH',
   path: '/security/revocations',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   bodyBytesMax: 2 * 1024 * 1024,
   schema: {
     summary:

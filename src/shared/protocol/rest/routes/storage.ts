@@ -1,4 +1,11 @@
-import { ALL_NODES, clusterRight, evenIfOpen, METADATA_NODES, rights, topicRight } from 'dmq-wire/rest/needs'
+import {
+  ALL_NODES,
+  clusterPermission,
+  evenIfOpen,
+  METADATA_NODES,
+  rights,
+  topicPermission,
+} from 'dmq-wire/rest/needs'
 import { storageRoute } from 'dmq-wire/rest/route'
 import { onCluster } from 'dmq-wire/security/acl'
 import Type from 'typebox'
@@ -30,7 +37,7 @@ export const showDamage = storageRoute({
   name: 'damage',
   method: 'GET',
   path: '/partitions/:name/:id/damage',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'Damaged records of a replica on this node that no other replica can give.',
     params: PartitionParams,
@@ -42,7 +49,7 @@ export const giveUpDamage = storageRoute({
   name: 'giveUpDamage',
   method: 'DELETE',
   path: '/partitions/:name/:id/damage',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Gives up damaged records that no other replica can give. Readers go on behind them.',
     params: PartitionParams,
@@ -100,7 +107,7 @@ export const listKeptLogs = storageRoute({
   name: 'keptLogs',
   method: 'GET',
   path: '/kept-logs',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Logs on this node that the metadata has lost when it went back in time.',
     response: { 200: KeptLogList },
@@ -111,7 +118,7 @@ export const deleteKeptLogs = storageRoute({
   name: 'deleteKeptLogs',
   method: 'DELETE',
   path: '/kept-logs',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Deletes the logs that the metadata has lost, with their records.',
     response: { 200: KeptLogList },
@@ -176,7 +183,7 @@ export const storagePartition = storageRoute({
   name: 'partition',
   method: 'GET',
   path: '/partitions/:name/:id',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: { summary: 'A replica on this node: its role, epochs and log.', params: PartitionParams },
 })
 
@@ -184,7 +191,7 @@ export const storagePartitions = storageRoute({
   name: 'partitions',
   method: 'GET',
   path: '/partitions',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: { summary: 'The replicas on this node, a page at a time.', querystring: StoragePageQuery },
 })
 

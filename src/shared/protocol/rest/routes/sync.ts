@@ -1,4 +1,4 @@
-import { clusterRight, WHOLE_METADATA } from 'dmq-wire/rest/needs'
+import { clusterPermission, WHOLE_METADATA } from 'dmq-wire/rest/needs'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import Type from 'typebox'
 import { NotModified } from '../schemas.ts'
@@ -31,7 +31,7 @@ export const syncHash = metadataRoute({
   name: 'syncHash',
   method: 'GET',
   path: '/sync/hash',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'The state hash that this node had at a version; waits until it has reached it.',
     querystring: HashQuery,
@@ -43,7 +43,7 @@ export const syncPush = metadataRoute({
   name: 'syncPush',
   method: 'POST',
   path: '/sync',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'The controller sends everything to a storage node that is registered at this address.',
     body: PushAllBody,
@@ -71,7 +71,7 @@ export const syncStatus = metadataRoute({
   name: 'syncStatus',
   method: 'GET',
   path: '/sync/status',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'How far each node is, and when it was last brought something. At the controller.',
     response: { 200: SyncStatusAnswer },
@@ -82,7 +82,7 @@ export const syncConsistency = metadataRoute({
   name: 'syncConsistency',
   method: 'GET',
   path: '/sync/consistency',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'The state hashes of all nodes, compared at one version. At the controller.',
     response: { 200: ConsistencyAnswer },

@@ -1,5 +1,5 @@
 import { closed, Id, Nullable, open, Text, Version } from 'dmq-wire/rest/fields'
-import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from 'dmq-wire/rest/needs'
+import { clusterPermission, evenIfOpen, METADATA_NODES, STORAGE_NODES } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute, storageRoute } from 'dmq-wire/rest/route'
 import { type Static, Type } from 'typebox'
@@ -91,7 +91,7 @@ export const describeTiers = metadataRoute({
   name: 'describeTiers',
   method: 'GET',
   path: '/tiers',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'What the tiered topics have in the bucket.',
     querystring: ReadQuery,
@@ -143,7 +143,7 @@ export const previewClaim = metadataRoute({
   name: 'previewClaim',
   method: 'GET',
   path: '/tiers/claim',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Counts the objects that a claim would delete now. It changes nothing.',
     querystring: Type.Object({ deleteNewer }, closed),
@@ -163,7 +163,7 @@ export const claimTiers = metadataRoute({
   name: 'claimTiers',
   method: 'POST',
   path: '/tiers/claim',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   isIdempotent: true,
   schema: {
     summary: 'Lets a recovered or cloned cluster delete objects again. No other cluster may need them.',
@@ -176,7 +176,7 @@ export const moveTiers = metadataRoute({
   name: 'moveTiers',
   method: 'POST',
   path: '/tiers/move',
-  needs: clusterRight('ALTER'),
+  needs: clusterPermission('ALTER'),
   schema: {
     summary: 'Ties the cluster to the bucket that all running brokers have now. It copies nothing.',
     body: Type.Object({

@@ -1,10 +1,10 @@
 import {
-  clusterRight,
+  clusterPermission,
   rights,
   STORAGE_NODES,
   textIn,
-  topicOrClusterRight,
-  topicRight,
+  topicOrClusterPermission,
+  topicPermission,
 } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
@@ -33,7 +33,7 @@ import {
   UpdateTopicBody,
   ValidTopicSchema,
 } from '../schemas.ts'
-import { needsOfTopicConfig } from '../topic-config-needs.ts'
+import { permissionsForTopicConfig } from '../topic-config-needs.ts'
 
 export const alterPartitions = metadataRoute({
   name: 'alterPartitions',
@@ -54,7 +54,7 @@ export const createTopic = metadataRoute({
   path: '/topics',
   needs: rights(({ body }, access) => [
     ...(access.isGranted(onCluster('CREATE')) ? [] : [onTopic('CREATE', textIn(body.topicName))]),
-    ...needsOfTopicConfig(body.config),
+    ...permissionsForTopicConfig(body.config),
   ]),
   mayBePassedOn: true,
   mayBeBatched: true,
@@ -72,7 +72,7 @@ export const deleteTopic = metadataRoute({
   name: 'deleteTopic',
   method: 'DELETE',
   path: '/topics/:name',
-  needs: topicOrClusterRight('DELETE'),
+  needs: topicOrClusterPermission('DELETE'),
   mayBePassedOn: true,
   mayBeBatched: true,
   schema: {
@@ -103,7 +103,7 @@ export const topicLogs = metadataRoute({
   name: 'topicLogs',
   method: 'GET',
   path: '/topics/:name/logs',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'How much each partition of a topic holds, as their leaders tell.',
     params: TopicParams,
@@ -115,7 +115,7 @@ export const listCopies = metadataRoute({
   name: 'listCopies',
   method: 'GET',
   path: '/reassignments/copies',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'New replicas that are being copied, and how far they are.',
     response: { 200: CopyList },
@@ -126,7 +126,7 @@ export const createPartitions = metadataRoute({
   name: 'createPartitions',
   method: 'POST',
   path: '/topics/:name/partitions',
-  needs: topicRight('ALTER'),
+  needs: topicPermission('ALTER'),
   mayBePassedOn: true,
   mayBeBatched: true,
   schema: {
@@ -142,7 +142,7 @@ export const describePartition = metadataRoute({
   name: 'describePartition',
   method: 'GET',
   path: '/topics/:name/partitions/:id',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'A partition.',
     params: PartitionParams,
@@ -155,7 +155,7 @@ export const describeLeader = metadataRoute({
   name: 'describeLeader',
   method: 'GET',
   path: '/topics/:name/partitions/:id/leader',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'Where the leader of a partition is.',
     params: PartitionParams,
@@ -168,7 +168,7 @@ export const describeTopicConfigs = metadataRoute({
   name: 'describeTopicConfigs',
   method: 'GET',
   path: '/topics/:name/configs',
-  needs: topicRight('DESCRIBE_CONFIGS'),
+  needs: topicPermission('DESCRIBE_CONFIGS'),
   schema: {
     summary: 'All configs of a topic: the value in force, where it comes from, and what it is for.',
     params: TopicParams,
@@ -214,7 +214,7 @@ export const describeTopic = metadataRoute({
   name: 'describeTopic',
   method: 'GET',
   path: '/topics/:name',
-  needs: topicRight('DESCRIBE'),
+  needs: topicPermission('DESCRIBE'),
   schema: {
     summary: 'A topic with its partitions.',
     params: TopicParams,
@@ -229,7 +229,7 @@ export const updateTopic = metadataRoute({
   path: '/topics/:name',
   needs: rights(({ params, body }) => [
     body.replicationFactor === undefined ? onTopic('ALTER_CONFIGS', textIn(params.name)) : onCluster('ALTER'),
-    ...needsOfTopicConfig(body.config),
+    ...permissionsForTopicConfig(body.config),
   ]),
   mayBePassedOn: true,
   mayBeBatched: true,
@@ -247,7 +247,7 @@ export const noteDeletedRecords = metadataRoute({
   name: 'noteDeletedRecords',
   method: 'POST',
   path: '/topics/:name/deleted-records',
-  needs: topicOrClusterRight('DELETE'),
+  needs: topicOrClusterPermission('DELETE'),
   mayBePassedOn: true,
   schema: {
     summary:

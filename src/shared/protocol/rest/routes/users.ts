@@ -1,6 +1,6 @@
 import { closed } from 'dmq-wire/rest/fields'
 import { NameQuery } from 'dmq-wire/rest/named-path'
-import { clusterRight, isSelf, nameOf, rights } from 'dmq-wire/rest/needs'
+import { clusterPermission, isSelf, nameOf, rights } from 'dmq-wire/rest/needs'
 import { WriteQuery } from 'dmq-wire/rest/queries'
 import { metadataRoute } from 'dmq-wire/rest/route'
 import { onCluster } from 'dmq-wire/security/acl'
@@ -30,7 +30,7 @@ export const backUpUsers = metadataRoute({
   name: 'backUpUsers',
   method: 'GET',
   path: '/security/backup',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   // It changes nothing, but gives every verifier away.
   audit: 'change',
   schema: {
@@ -44,7 +44,7 @@ export const restoreUsers = metadataRoute({
   name: 'restoreUsers',
   method: 'POST',
   path: '/security/backup',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   bodyBytesMax: 8 * 1024 * 1024,
   isIdempotent: true,
   schema: {
@@ -59,7 +59,7 @@ export const listUsers = metadataRoute({
   name: 'listUsers',
   method: 'GET',
   path: '/security/users',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: { summary: 'Users, by name.', querystring: ReadQuery, response: { 200: UserList } },
 })
 
@@ -83,7 +83,7 @@ export const createUser = metadataRoute({
   name: 'createUser',
   method: 'POST',
   path: '/security/users',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   schema: {
     summary: 'Creates a user, with its roles and ACLs, in one step.',
     body: CreateUserBody,
@@ -112,7 +112,7 @@ export const deleteUser = metadataRoute({
   name: 'deleteUser',
   method: 'DELETE',
   path: '/security/users/:user',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   nameInQuery: 'user',
   schema: {
     summary: 'Deletes a user with its ACLs, and ends its connections.',
@@ -126,7 +126,7 @@ export const changeScram = metadataRoute({
   name: 'changeScram',
   method: 'PATCH',
   path: '/security/scram',
-  needs: clusterRight('ADMINISTER'),
+  needs: clusterPermission('ADMINISTER'),
   mayBePassedOn: true,
   schema: {
     summary:
@@ -141,7 +141,7 @@ export const listRoles = metadataRoute({
   name: 'listRoles',
   method: 'GET',
   path: '/security/roles',
-  needs: clusterRight('DESCRIBE'),
+  needs: clusterPermission('DESCRIBE'),
   schema: {
     summary: 'Roles: those that are built in, and all that have members or ACLs.',
     querystring: ReadQuery,

@@ -1,5 +1,5 @@
-import { scheduleNameOf } from 'dmq-wire/base/schedule-name'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 
 export function hiddenJobsText(queue: string): string {
-  return `some of its jobs are not shown: you lack the permission DESCRIBE on the topic ${scheduleNameOf(queue)}. An administrator gives it with --manage`
+  return `some of its jobs are not shown: you lack the permission DESCRIBE on the topic ${queueLogNameOf(queue)}. An administrator gives it with --manage`
 }

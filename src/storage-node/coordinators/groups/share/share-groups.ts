@@ -13,7 +13,7 @@ import { changeIn, storedChange } from './stored-shares.ts'
 export const NOT_LOADED = -1
 
 /** One group in one partition. */
-export type KeptShare = {
+export type LoadedShare = {
   readonly key: SharePartitionKey
   readonly state: ShareState
   /** Each write of its leader names the version, and raises it by one. Anything else raises it by more, and so fences that leader. */
@@ -23,10 +23,10 @@ export type KeptShare = {
 }
 
 /** A share group with its members and its states. */
-export class KeptShareGroup extends ShareGroup {
+export class LoadedShareGroup extends ShareGroup {
   readonly id: string
   /** By {@link shareName}. */
-  readonly shares = new Map<string, KeptShare>()
+  readonly shares = new Map<string, LoadedShare>()
   /** The memory of its unfinished jobs. */
   bytes = 0
 
@@ -73,7 +73,7 @@ export function shareName({ topicId, partition }: Omit<SharePartitionKey, 'group
  */
 export class ShareGroups {
   readonly #parts: ShareGroupsParts
-  readonly #groups = new Map<string, KeptShareGroup>()
+  readonly #groups = new Map<string, LoadedShareGroup>()
   #bytes = 0
 
   constructor(parts: ShareGroupsParts) {
@@ -89,15 +89,15 @@ export class ShareGroups {
     return this.#bytes
   }
 
-  get groups(): Iterable<KeptShareGroup> {
+  get groups(): Iterable<LoadedShareGroup> {
     return this.#groups.values()
   }
 
-  group(id: string): KeptShareGroup | undefined {
+  group(id: string): LoadedShareGroup | undefined {
     return this.#groups.get(id)
   }
 
-  share(key: SharePartitionKey): KeptShare | undefined {
+  share(key: SharePartitionKey): LoadedShare | undefined {
     return this.#groups.get(key.group)?.shares.get(shareName(key))
   }
 
@@ -111,12 +111,12 @@ export class ShareGroups {
     } else if (record.kind === 'shareMember') group?.setMember(record.key.memberId, record.value)
     else if (record.value === null) this.#groups.delete(id)
     else {
-      if (group === undefined) this.#groups.set(id, new KeptShareGroup(id))
+      if (group === undefined) this.#groups.set(id, new LoadedShareGroup(id))
       this.#groups.get(id)!.epoch = record.value.epoch
     }
   }
 
-  #applyToShare(group: KeptShareGroup, { key, value }: ShareRecord & { kind: 'sharePartition' }): void {
+  #applyToShare(group: LoadedShareGroup, { key, value }: ShareRecord & { kind: 'sharePartition' }): void {
     const { shares } = group
     const name = shareName(key)
     const known = shares.get(name)
@@ -202,13 +202,13 @@ export class ShareGroups {
   }
 
   /** Returns a version that no write can name. It grows with the time, since a state may be deleted and made again. */
-  #fencing(known: KeptShare | undefined): number {
+  #fencing(known: LoadedShare | undefined): number {
     return Math.max((known?.version ?? 0) + 2, 1_000 * Math.floor(this.#parts.clock.epoch()))
   }
 
   #fresh(
     { next, leaderEpoch, ranges = [], removed = [], heldUntil = 0 }: ShareReset,
-    known?: KeptShare,
+    known?: LoadedShare,
   ): ShareChange {
     const stateEpoch = Math.max((known?.state.progress.stateEpoch ?? 0) + 1, this.#fencing(known))
     return {
@@ -320,7 +320,7 @@ function groupRecord(group: string, epoch: number | null): ShareRecord {
   return { kind: 'shareGroup', key: { group }, value: epoch === null ? null : { epoch } }
 }
 
-function memberRecords({ id: group, members }: KeptShareGroup): ShareRecord[] {
+function memberRecords({ id: group, members }: LoadedShareGroup): ShareRecord[] {
   return Array.from(members, ([memberId, value]) => ({
     kind: 'shareMember',
     key: { group, memberId },
@@ -329,7 +329,7 @@ function memberRecords({ id: group, members }: KeptShareGroup): ShareRecord[] {
 }
 
 function shareRecord(
-  { key, version, leaderEpoch }: Omit<KeptShare, 'state'>,
+  { key, version, leaderEpoch }: Omit<LoadedShare, 'state'>,
   isWhole: boolean,
   change: StoredChange,
 ): PartitionRecord {

@@ -6,12 +6,12 @@ import type { ResponseIn } from '../../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../../broker/broker.ts'
 import { COMMIT_TIMEOUT_MS } from '../../../broker/peer-client.ts'
-import { roomForGroup } from '../../../shares/job-memory.ts'
+import { capacityForGroup } from '../../../shares/job-memory.ts'
 import { UNFINISHED_MAX } from '../../../shares/share-partition.ts'
 import { JOB_BYTES } from '../../../shares/share-state.ts'
 import type { Shards } from '../../runtime/shards.ts'
 import type { GroupShard } from '../group-shard.ts'
-import { type KeptShare, type KeptShareGroup, NOT_LOADED, type ShareWrite } from './share-groups.ts'
+import { type LoadedShare, type LoadedShareGroup, NOT_LOADED, type ShareWrite } from './share-groups.ts'
 
 /** Time between two looks for jobs that no leader has loaded. */
 const LOOK_MS = 2_000
@@ -79,10 +79,10 @@ export class ShareStore {
     shares.write(writes, areTaken => {
       if (typeof areTaken === 'string') return done(refusal(areTaken))
       const used = this.#bytes
-      const roomForJobs = writes.map(({ group }) =>
-        Math.min(UNFINISHED_MAX, Math.floor(this.roomOf(shares.group(group), used) / JOB_BYTES)),
+      const spaceForJobs = writes.map(({ group }) =>
+        Math.min(UNFINISHED_MAX, Math.floor(this.spaceOf(shares.group(group), used) / JOB_BYTES)),
       )
-      done({ errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: used >= this.#bytesMax, roomForJobs })
+      done({ errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: used >= this.#bytesMax, spaceForJobs })
     })
   }
 
@@ -96,8 +96,8 @@ export class ShareStore {
   }
 
   /** Returns how many more bytes of unfinished jobs a group may have. */
-  roomOf(group: KeptShareGroup | undefined, used = this.#bytes): number {
-    return roomForGroup(this.#bytesMax, used, group?.bytes ?? 0)
+  spaceOf(group: LoadedShareGroup | undefined, used = this.#bytes): number {
+    return capacityForGroup(this.#bytesMax, used, group?.bytes ?? 0)
   }
 
   stop(): void {
@@ -120,7 +120,7 @@ export class ShareStore {
    * True if its leader has not loaded it, and should though no worker makes it. Nobody else would end its locks or write its
    * letters. And a leader that has missed a reset, and has nothing to write, would go on telling workers that there is no job.
    */
-  #isOrphan({ key, state, leaderEpoch }: KeptShare): boolean {
+  #isOrphan({ key, state, leaderEpoch }: LoadedShare): boolean {
     if (state.jobs.size === 0 && leaderEpoch !== NOT_LOADED) return false
     const isCopy = this.#broker.clusterView.image.topicById(key.topicId)?.config[COPY_OF]
     return !isCopy && (this.#partitionOf(key)?.leaderEpoch ?? NOT_LOADED) > leaderEpoch

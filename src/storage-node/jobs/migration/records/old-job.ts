@@ -15,7 +15,7 @@ import { idAside, replace } from '../../store/changes/set-aside.ts'
 import { carryOut } from '../../store/changes/steps.ts'
 import { isKnownRun } from '../../store/counters.ts'
 import { headerText, jobIdOf, runIdIn } from '../../store/job-id.ts'
-import { runAt, runHeaderAmong, runHeaderIn, settingsIn } from '../../store/job-record.ts'
+import { parseRunHeader, runAt, runHeaderAmong, settingsIn } from '../../store/job-record.ts'
 import type { Store } from '../../store/store.ts'
 import type { OpenTransaction, Transaction } from '../../store/transaction.ts'
 import type { Unfinished } from './old-partition.ts'
@@ -79,7 +79,7 @@ export function takeOverRecord(
   const { store } = transaction
   const headers = record.headers.map(({ name, value }) => ({ name, value: contentOf(value) }))
   const runText = runHeaderAmong(headers)
-  const header = runText === null ? null : runHeaderIn(runText)
+  const header = runText === null ? null : parseRunHeader(runText)
   const id = jobIdOf(headers, record)
   const note = transaction.row<RecordNote>('intake', noteNameOf(record))
   endReservation(transaction, note)
@@ -124,7 +124,7 @@ function goesOnByStatus(
   record: OldRecord,
   { id, runText, unfinished, turn }: Met,
 ): boolean {
-  const header = runText === null ? null : runHeaderIn(runText)
+  const header = runText === null ? null : parseRunHeader(runText)
   const run = runAt(runText, record)
   const isRedriven = unfinished?.state === 'redriven' || header?.isRedriven === true
   const isKnown = header !== null && isKnownRun(transaction.counters, run)

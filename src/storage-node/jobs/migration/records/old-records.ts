@@ -145,7 +145,7 @@ async function ask(
     from: offset,
     takenInEnd: ends.get(partition) ?? 0,
   }))
-  const subject = { group: store.queue, schedule: store.schedule.held.topicId, round: row?.round ?? -1 }
+  const subject = { group: store.queue, schedule: store.queueLog.hosted.topicId, round: row?.round ?? -1 }
   return store.broker.peerClient.askLeaders(asked, {
     message: messages.listOldRecords,
     requestOf: partitions => ({ ...subject, ...wanted, partitions }),

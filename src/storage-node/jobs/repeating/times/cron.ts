@@ -1,5 +1,7 @@
 // The patterns of cron, as Debian's reads them. Times here are *wall times*: what a clock on the wall shows, written as if it were UTC.
 
+import { failure, ok, type Result, unwrap } from 'dmq-wire/base/result'
+
 const SECOND_MS = 1_000
 const DAY_MS = 86_400_000
 /** The year 2100 has no 29 February, so that day may be eight years away. */
@@ -50,26 +52,26 @@ export type Cron = {
   readonly isFixedTime: boolean
 }
 
-/** Returns a pattern, or a text that says what is wrong with it. */
-export function cronIn(given: string): Cron | string {
-  const wrong = (why: string): string =>
-    `the cron pattern ${JSON.stringify(given.slice(0, 100))} ${why}. Expected minute, hour, day, month and weekday, such as "30 2 * * mon-fri", or @daily. A field for seconds may come first`
+export function parseCron(given: string): Result<Cron> {
+  const wrong = (why: string): Result<never> =>
+    failure(
+      `the cron pattern ${JSON.stringify(given.slice(0, 100))} ${why}. Expected minute, hour, day, month and weekday, such as "30 2 * * mon-fri", or @daily. A field for seconds may come first`,
+    )
   const parts = partsOf(given)
   if (parts.length !== FIELDS.length)
     return wrong(`has ${parts.length} ${parts.length === 1 ? 'field' : 'fields'}`)
 
-  const sets = parts.map((part, i) => valuesIn(part, FIELDS[i]!))
-  const fault = sets.find(one => typeof one === 'string')
-  if (fault !== undefined) return wrong(fault)
+  const sets = parts.map((part, i) => parseField(part, FIELDS[i]!))
+  for (const set of sets) if (!set.ok) return wrong(set.error)
   const [, minute, hour, day, , weekday] = parts as [string, string, string, string, string, string]
   if (day !== '*' && weekday !== '*' && (day.startsWith('*') || weekday.startsWith('*')))
     return wrong(
       'has a day and a weekday, one of them with a step after *. Crons differ in what that means, so list the days',
     )
 
-  const [seconds, minutes, hours, days, months, weekdays] = sets as Set<number>[]
+  const [seconds, minutes, hours, days, months, weekdays] = sets.map(set => unwrap(set))
   for (const sunday of [7, LAST + 7]) if (weekdays!.delete(sunday)) weekdays!.add(sunday - 7)
-  return {
+  return ok({
     seconds: seconds!,
     minutes: minutes!,
     hours: hours!,
@@ -78,7 +80,7 @@ export function cronIn(given: string): Cron | string {
     weekdays: weekdays!,
     takesEitherDay: day !== '*' && weekday !== '*',
     isFixedTime: !minute.startsWith('*') && !hour.startsWith('*'),
-  }
+  })
 }
 
 export function hasSeconds(pattern: string): boolean {
@@ -95,7 +97,7 @@ function partsOf(pattern: string): string[] {
 
 const INTERVALS: Readonly<Record<string, string>> = { second: '90s', minute: '90m', hour: '36h' }
 
-/** Says why a valid pattern would run more often than it seems to: a step begins anew where its field does. Null: it would not. */
+/** Says why a valid pattern would run more often than it seems to: a step begins again where its field does. Null: it would not. */
 export function longStepIn(pattern: string): string | null {
   for (const [i, part] of partsOf(pattern).entries()) {
     if (FIELDS[i] === undefined) break
@@ -108,18 +110,20 @@ export function longStepIn(pattern: string): string | null {
   return null
 }
 
-function valuesIn(text: string, field: Field): Set<number> | string {
+function parseField(text: string, field: Field): Result<Set<number>> {
   const values = new Set<number>()
   for (const item of text.split(',')) {
-    const some = itemIn(item, field)
+    const some = parseItem(item, field)
     if (some === null)
-      return `has ${JSON.stringify(item.slice(0, 20))} for the ${field.name}, which takes *, numbers from ${field.min} to ${field.max}, rising ranges and steps`
+      return failure(
+        `has ${JSON.stringify(item.slice(0, 20))} for the ${field.name}, which takes *, numbers from ${field.min} to ${field.max}, rising ranges and steps`,
+      )
     for (const value of some) values.add(value)
   }
-  return values
+  return ok(values)
 }
 
-function itemIn(item: string, { name, min, max, words = [] }: Field): number[] | null {
+function parseItem(item: string, { name, min, max, words = [] }: Field): number[] | null {
   const numberOf = (word: string): number => {
     const value = /^\d{1,2}$/.test(word)
       ? Number(word)

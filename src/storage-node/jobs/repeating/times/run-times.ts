@@ -1,4 +1,5 @@
-import { type Cron, cronIn, nextWallTime, SEARCH_MS } from './cron.ts'
+import type { Result } from 'dmq-wire/base/result'
+import { type Cron, nextWallTime, parseCron, SEARCH_MS } from './cron.ts'
 import { TimeZone } from './time-zone.ts'
 
 const DAY_MS = 86_400_000
@@ -9,20 +10,20 @@ const PATTERNS_KEPT = 1_000
 export type Timing = { readonly cron: string; readonly zone: string } | { readonly everyMs: number }
 
 /** Many repeating jobs have one pattern. */
-const PARSED = new Map<string, Cron | string>()
+const PARSED = new Map<string, Result<Cron>>()
 
 /** Returns the first run after a time, or a text that says why there is none. Times are epoch milliseconds. */
 export function nextRunAfter(timing: Timing, after: number): number | string {
   if ('everyMs' in timing) return (Math.floor(after / timing.everyMs) + 1) * timing.everyMs
   if (PARSED.size === PATTERNS_KEPT) PARSED.clear()
-  const cron = PARSED.get(timing.cron) ?? cronIn(timing.cron)
+  const cron = PARSED.get(timing.cron) ?? parseCron(timing.cron)
   PARSED.set(timing.cron, cron)
-  if (typeof cron === 'string') return cron
+  if (!cron.ok) return cron.error
   const zone = TimeZone.named(timing.zone)
   if (zone === null)
     return `the time zone ${JSON.stringify(timing.zone)} is not known; expected a name such as Europe/Berlin, America/New_York or UTC`
   return (
-    nextInZone(cron, zone, after) ??
+    nextInZone(cron.value, zone, after) ??
     `the cron pattern ${JSON.stringify(timing.cron)} never matches; expected a day that its month has, such as "0 0 L 2 *" for the last of February`
   )
 }

@@ -457,7 +457,7 @@ function countDelayed(lane: Lane, turn: Turn, by: 1 | -1): void {
 function countParked(lane: Lane, events: number, turn: number, by: 1 | -1): void {
   const turns = lane.parkedTurns ?? []
   const index = lowerBound(turns.length, i => turns[i]! < turn)
-  // An array that has grown keeps room for 16 more.
+  // An array that has grown keeps space for 16 more.
   const after = by > 0 ? turns.toSpliced(index, 0, turn) : turns.toSpliced(index, 1)
   lane.parked += by * events
   lane.parkedTurns = after.length === 0 ? null : after

@@ -26,7 +26,7 @@ export type Parking = { readonly rules: KeyRules; readonly limits: ParkingLimits
 const OPEN_KEYS_MAX = 10_000
 
 /** Returns how many more events the cursor may take before it pauses. `open`: the keys whose events could begin, and those jobs. */
-export function readingRoomOf(
+export function readCapacityOf(
   { isFair }: KeyRules,
   open: { openKeys: number; openTakenIn: number },
   readyMax: number,
@@ -59,16 +59,16 @@ export function needsKeptTurns({ isOrdered }: KeyRules, { keyHash, waiting, take
 /** Returns how many parked events of a key may become jobs now. `turns`: how many sequence numbers were kept for them. */
 export function refillOf(parking: Parking, lane: KeyLoad, turns: number): number {
   const { rules } = parking
-  const room = Math.max(0, quotaOf(parking, lane) - lane.takenIn)
-  if (!needsKeptTurns(rules, lane)) return room
+  const space = Math.max(0, quotaOf(parking, lane) - lane.takenIn)
+  if (!needsKeptTurns(rules, lane)) return space
   // The same numbers serve again and again. So no earlier job of the key may be left that could come back to its place.
   const isClear =
     lane.running + lane.retrying + lane.suspended === 0 && !(rules.deadHoldsKey && lane.holders > 0)
-  return lane.isBehindParked && isClear ? Math.min(turns, Math.max(1, room)) : 0
+  return lane.isBehindParked && isClear ? Math.min(turns, Math.max(1, space)) : 0
 }
 
-/** True if a reader should go back for a key. Others with room get their events when it passes them anyway. */
+/** True if a reader should go back for a key. Others with space get their events when it passes them anyway. */
 export function runsLow(parking: Parking, lane: KeyLoad): boolean {
-  const room = refillOf(parking, lane, Number.POSITIVE_INFINITY)
-  return room > 0 && (room >= lane.takenIn || needsKeptTurns(parking.rules, lane))
+  const space = refillOf(parking, lane, Number.POSITIVE_INFINITY)
+  return space > 0 && (space >= lane.takenIn || needsKeptTurns(parking.rules, lane))
 }

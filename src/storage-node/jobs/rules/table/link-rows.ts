@@ -48,7 +48,7 @@ export function linkRowsOf(
 export function countLinks(table: StatusTable, family: number): Record<ChildState, number> {
   const count = (state: ChildState): number =>
     linkRowsOf(table, family, [state], 0, Number.POSITIVE_INFINITY).filter(
-      row => !isUnborn(table, family, linkIndexOf(row)),
+      row => !isPendingChild(table, family, linkIndexOf(row)),
     ).length
   return {
     open: count('open'),
@@ -59,13 +59,13 @@ export function countLinks(table: StatusTable, family: number): Record<ChildStat
 }
 
 /** True if the link is stored ahead of the commit that gives it to its parent.  */
-export function isUnborn(table: StatusTable, family: number, index: number): boolean {
+export function isPendingChild(table: StatusTable, family: number, index: number): boolean {
   const count = table.count('unborn')
   return (
     count > 0 &&
     table
       .slice('unborn', 0, count)
-      .map(unbornOf)
+      .map(pendingChildOf)
       .some(one => one.family === family && index >= one.from && index < one.end)
   )
 }
@@ -94,16 +94,20 @@ export function linkIndexAt(
 }
 
 /** The links of a family that are stored ahead of their parent, with the indexes from `from` up to `end`. */
-export type Unborn = { readonly family: number; readonly from: number; readonly end: number }
+export type PendingChild = { readonly family: number; readonly from: number; readonly end: number }
 
-export function placingOfUnborn({ family, from, end }: Unborn): Placing {
+export function placingOfPendingChild({ family, from, end }: PendingChild): Placing {
   return { list: 'unborn', sortKey: family, turn: turnOf(from), keyHash: end }
 }
 
-export function unbornOf({ sortKey, turn, keyHash }: Row): Unborn {
+export function pendingChildOf({ sortKey, turn, keyHash }: Row): PendingChild {
   return { family: sortKey, from: sequenceOf(turn), end: keyHash! }
 }
 
-export function unbornRowsOf(table: StatusTable, { family, from, end }: Unborn, limit = end - from): Row[] {
+export function pendingChildRowsOf(
+  table: StatusTable,
+  { family, from, end }: PendingChild,
+  limit = end - from,
+): Row[] {
   return linkRowsOf(table, family, ['open'], from, limit).filter(row => linkIndexOf(row) < end)
 }

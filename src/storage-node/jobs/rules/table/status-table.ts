@@ -87,7 +87,7 @@ export const OLD_SNAPSHOT_WIDTH = SNAPSHOT_LIST + 1
 const ROWS_MIN = 16
 const NONE = -1
 
-/** The rows of a schedule's jobs, by id and in their lists. A row takes about 65 bytes, and a million no object. */
+/** The rows of a queue log's jobs, by id and in their lists. A row takes about 65 bytes, and a million no object. */
 export class StatusTable {
   size = 0
   #numbers = new Float64Array(0)

@@ -1,4 +1,4 @@
-// What acknowledgements do to the statuses of their jobs.
+// Applies the acknowledgements of workers to the statuses of their jobs.
 
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { unstoredResultReason } from 'dmq-wire/rest/status-limits'
@@ -10,7 +10,10 @@ import { type End, end, renew } from './end-attempt.ts'
 import { tooLarge } from './requests.ts'
 import { refusal } from './steps.ts'
 
-/** Called with a lock whose worker has ended its attempt in vain. If its job was removed or cancelled while it ran, it has kept its slot. */
+/**
+ * Called with the lock of each acknowledgement that was refused. A job that was removed or cancelled while it
+ * ran keeps its concurrency slot until this call.
+ */
 type EndDropped = (lock: number) => void
 
 export async function endAll(
@@ -31,7 +34,8 @@ export async function endAll(
     for (const i of indexes) changed.results[i] ??= tooLarge(store)
   }
   await endEach([...endings.keys()], i => endings[i]!)
-  // An acknowledgement has no refusal. So the attempt ends here, without its result.
+  // A worker cannot handle a refused acknowledgement. So if a result is too large to store, the attempt is
+  // ended without it.
   const unstored = [...endings.keys()].filter(
     i => changed.results[i]!.error?.code === 'MESSAGE_TOO_LARGE' && endings[i]!.end.result !== undefined,
   )
@@ -40,14 +44,14 @@ export async function endAll(
     const resultError = changed.results[i]!.error!.message
     await endEach([i], () => ({ ...endings[i]!, end, resultError }))
   }
-  // Without its events it must not complete.
+  // A job must not complete without the events that it has published, so it is released for a retry.
   for (const [i, { durable, end: given, ...ending }] of endings.entries()) {
     const { error } = changed.results[i]!
     if (durable?.events === undefined || error?.code !== 'MESSAGE_TOO_LARGE') continue
     const reason = `its events cannot be stored: ${error.message}`
     await endEach([i], () => ({ ...ending, end: { lock: given.lock!, outcome: 'released', reason } }))
   }
-  // After the write, since the removal may have been in the same transaction.
+  // This comes after the write, because the job may have been removed in the same transaction.
   for (const [i, ending] of endings.entries())
     if (changed.results[i]!.error !== undefined && !ending.renews) endDropped(ending.end.lock ?? 0)
 
@@ -69,7 +73,10 @@ function endOne(
   return end(transaction, status, attempt, status.children === undefined ? own : { ...own, hasReceipt: true })
 }
 
-/** A parent needs the result of its child. Any other job has done its work, and a redrive would do that work again. */
+/**
+ * Returns the outcome for a job whose result cannot be stored. A child fails, because its parent needs the
+ * result. Any other job completes, because its work is done and a redrive would repeat that work.
+ */
 function withoutResult({ parent }: Status, why: string): End {
   if (parent !== undefined) return { outcome: 'failed', reason: unstoredResultReason(why) }
   return { outcome: 'completed', resultError: why }

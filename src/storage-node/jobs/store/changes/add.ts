@@ -1,4 +1,4 @@
-// Adds a job, unless its id or its note is taken.
+// Adds a job, unless it is a duplicate: its id is taken, or its deduplication note exists.
 
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
@@ -54,12 +54,12 @@ export function keyError(
     : null
 }
 
-/** Returns what is wrong with a job, whatever its queue has. */
+/** Returns an error if the job is invalid regardless of the jobs that its queue contains. */
 function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): ChangeResult | null {
   const own = job.headers?.find(({ name }) => isOwnHeader(name))
   if (own !== undefined)
     return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
-  // The dead letter of a tombstone comes back with its run id.
+  // A null value is allowed when the dead letter of a tombstone is redriven, which brings its run id.
   if (job.value === null && job.past?.runId === undefined)
     return refusal('INVALID_REQUEST', 'the value is null; expected the job')
   if (job.id?.startsWith(ASIDE_PREFIX))
@@ -78,14 +78,17 @@ function formError(limits: QueueLimits, job: ChangeOf<'add'>, now: number): Chan
   )
 }
 
-/** For a job that reaches its queue only later. */
+/** Validates a descendant in advance, because it reaches its own queue only after its flow is accepted. */
 export function newJobError(limits: QueueLimits, job: Descendant, now: number): ChangeResult | null {
   return (
     formError(limits, job, now) ?? fieldsError('job', job.fields) ?? sizeError(limits, job.id, dataOfJob(job))
   )
 }
 
-/** `parent`: the job is a child, and its flow was judged when that was added. */
+/**
+ * `parent` is given if the job is a child. Key limits are then skipped, because they were checked when its
+ * flow was added.
+ */
 export function add(
   transaction: Transaction,
   job: ChangeOf<'add'>,
@@ -110,7 +113,7 @@ export function add(
       `the id ${JSON.stringify(id)} names the job of the event with that partition and offset. Choose ids of another form, such as order-${id}`,
     )
   if (predecessor !== undefined && !(parent === undefined && isDebounced(job))) {
-    // Its sender may repeat a flow that has not reached all its queues.
+    // The sender may be repeating a flow that has not reached all its queues yet, and must wait for that.
     if (descendants !== undefined && predecessor.children !== undefined)
       transaction.effects.add('family', predecessor.children.number)
     return duplicate(transaction, id, job)
@@ -137,7 +140,7 @@ export function add(
     priority,
     addedAt,
     availableAt: firstAvailableAt(addedAt, transaction.now),
-    // A time that has passed makes it due at once, and is still the time at which it was due.
+    // A time in the past makes the job due at once, but is still recorded as its due time.
     firstDueAt: descendants === undefined ? when.deliverAt : undefined,
     dataAt: 0,
     revision: 0,
@@ -203,12 +206,18 @@ export function add(
   return children === undefined ? { id } : { id, runId: runIdOfJob(stored) }
 }
 
-/** No sender has chosen its id, so a send with that is not the same job again. */
+/**
+ * Returns true if the job's id is the partition and offset of its event. No sender has chosen that id, so a
+ * send with the same id is a different job and not a duplicate.
+ */
 function isNamedByPosition({ id, origin }: Status): boolean {
   return origin === `@${id}`
 }
 
-/** True for a delayed send without `unique`. The job that has its id may have read what this one is sent for, so it is no duplicate. */
+/**
+ * Returns true for a delayed send without `unique`. Such a send is not a duplicate, because the job that has
+ * its id may already have read the data whose change caused this send.
+ */
 function isDebounced(job: ChangeOf<'add'>): boolean {
   const isDelayed = (job.delayMs ?? 0) > 0 || job.deliverAt !== undefined
   return isDelayed && job.reserves === 'no' && !job.descendants?.length
@@ -220,13 +229,19 @@ function addSuccessor(transaction: Transaction, { id }: Status, job: Status, due
   carryOut(transaction, next, { type: 'add', dueAt })
 }
 
-/** For a unique job that may replace the status with its id, if there is one. */
+/**
+ * Returns true if a reservation or a delayed record keeps a unique job from taking the id. The caller has
+ * already checked that any job with this id may be replaced.
+ */
 function isTaken({ store, now }: Transaction, id: string, reservation: StoredNote | undefined): boolean {
   const reservedUntil = reservation === undefined ? 0 : (reservation.expiresAt ?? Number.POSITIVE_INFINITY)
-  return reservedUntil > now || delayedRecordOf(store.schedule, id) !== undefined
+  return reservedUntil > now || delayedRecordOf(store.queueLog, id) !== undefined
 }
 
-/** `holder`: the note that keeps the job out. Left out: another job does. */
+/**
+ * Reports a duplicate. `holder` is the note that blocks the job, and is omitted if a job with the same id
+ * blocks it.
+ */
 function duplicate(
   transaction: Transaction,
   id: string,

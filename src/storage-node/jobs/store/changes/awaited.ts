@@ -2,7 +2,10 @@ import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import type { AwaitedChange } from 'dmq-wire/rest/pending-schemas'
 import type { Effects } from '../effects.ts'
 
-/** Returns what other jobs have to hear because of the effects from `since` on; null: nothing. */
+/**
+ * Returns the children and parents that must be notified because of the effects from index `since` on.
+ * Returns null if there are none.
+ */
 export function awaitedSince(effects: Effects, since: number): AwaitedChange | null {
   if (effects.length === since) return null
   const families = effects.of('family', since)

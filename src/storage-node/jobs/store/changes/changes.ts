@@ -1,4 +1,4 @@
-// What clients can do with jobs. Each change is judged before any of it is done.
+// Applies the changes that clients make to jobs. Each change is validated before any part of it is applied.
 
 import { commandLine } from 'dmq-wire/base/command-line'
 import type { Soon } from 'dmq-wire/base/soon'
@@ -41,7 +41,10 @@ import {
   wrongState,
 } from './steps.ts'
 
-/** A change of many jobs or notes is an operation for each, and any other change is one. */
+/**
+ * A change that affects many jobs or notes runs one transaction operation for each of them. Any other change
+ * is a single operation.
+ */
 export function apply(open: OpenTransaction, change: Change, context: ChangeContext): Soon<ChangeResult> {
   if (change.moveAll) return moveAll(open, change.moveAll)
   if (change.removeAll) return removeAll(open, change.removeAll)
@@ -61,7 +64,7 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
 
   if (change.publish) return publish(transaction, change.publish, takeRows)
   if (change.count) {
-    // BullMQ sets it back when it obliterates a queue.
+    // BullMQ resets the id counter when it obliterates a queue, so the metrics are deleted too.
     if (change.count.lastId === 0 && !change.count.onlyRaises) forgetMinutes(transaction)
     transaction.counters = {
       ...transaction.counters,
@@ -89,7 +92,8 @@ function applyOne(transaction: Transaction, change: Change, context: ChangeConte
   const { lock } = (change.end ?? change.update ?? change.step ?? change.log ?? change.attach)!
   const attempt = lock === undefined ? undefined : { token: lock }
   if (change.end) {
-    // BullMQ's `moveToWait` puts a job at the very front, as on Redis. That knows no keys, whose order must hold.
+    // BullMQ's `moveToWait` puts a job at the very front, as on Redis. A job with a key is an exception,
+    // because the order within a key must hold. BullMQ on Redis has no keys.
     const goesFirst = change.end.wasUnseen !== true && status.keyHash === undefined
     return (
       timeError(transaction, change.end) ??
@@ -195,13 +199,13 @@ export function move(transaction: Transaction, before: Status, given: ChangeOf<'
   const hasTime = given.delayMs !== undefined || given.deliverAt !== undefined
   const isWaiting = stateOf(before) === 'waiting' || stateOf(before) === 'prioritized'
   if (given.priority !== undefined && !hasTime && !isWaiting) {
-    // It counts when the job waits the next time.
+    // The new priority takes effect the next time that the job is waiting.
     transaction.put(status)
     return { id, state: stateOf(status) }
   }
   if (before.list === 'active')
     return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
-  // With its steps, a job that has completed would have nothing left to do.
+  // A completed job that kept its stored steps would have nothing left to do when it runs again.
   const resetsSteps = resets.includes('steps') || before.list === 'completed'
   if (before.wait?.signal !== undefined && !resetsSteps)
     return wrongState(before, 'WRONG_JOB_STATE', 'and waits for a signal. Send that, or reset its steps')

@@ -1,4 +1,4 @@
-// Gives a job children, and takes them away.
+// Adds children to a job, detaches them, and cancels flows.
 
 import { commandLine } from 'dmq-wire/base/command-line'
 import { FLOW_LIMITS, tooManyQueues } from 'dmq-wire/rest/flow-limits'
@@ -17,7 +17,7 @@ import {
 import { mayWaitForCapacity, rowsBelow } from '../../rules/flow-rows-needed.ts'
 import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isCancelled, type Status } from '../../rules/status.ts'
-import { isUnborn, linkIndexOf, unbornRowsOf } from '../../rules/table/link-rows.ts'
+import { isPendingChild, linkIndexOf, pendingChildRowsOf } from '../../rules/table/link-rows.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { withoutLimit } from '../capacity.ts'
 import { eraOf } from '../counters.ts'
@@ -31,30 +31,38 @@ import { dropLink, giveOrder, linkName, queueHashOf, report, sendLink } from './
 import { byClusterClock, carryOut, isRefusal, refusal, wrongState } from './steps.ts'
 import { isAwaited } from './tell-parent.ts'
 
-/** The queues that an order names at most. */
+/** An order, such as a cancel that is passed down a flow, lists at most this many allowed queues. */
 const REACH_MAX = 2 * FLOW_LIMITS.queues
 
-/** Links that are stored already, since they are too many or too large for one write. They have the indexes from `from` up to `end`. */
+/**
+ * Staged links are stored ahead of the change that adds them, because they are too many or too large for one
+ * write. Their indexes run from `from` up to, but not including, `end`.
+ */
 export type Staged = { readonly family: Family; readonly from: number; readonly end: number }
 
 /**
- * What a change needs beside itself. `reach`: the queues in which its caller may remove descendants; left out: all.
- * `keyError`: why another queue has no room for its descendants. `by`: one of DMQ's own commands, for which BullMQ's rules do not hold.
+ * The context in which a change is applied.
+ * `reach` lists the queues in which the caller may remove descendants; if it is omitted, all are allowed.
+ * `keyError` is set if a key in another queue has no capacity for the descendants.
+ * `by` is set if the change comes from one of DMQ's own commands, to which BullMQ's rules do not apply.
  */
 export type ChangeContext = {
   readonly keyError?: ChangeError | undefined
   readonly by?: 'command' | 'redrive' | undefined
-  /** True: a running job adds it with its own end, which no limit may refuse. */
+  /** True if a running job adds this job as the next in its series. No limit may refuse such a job. */
   readonly isSuccessor?: boolean | undefined
   readonly takeRows: CapacityCheck
   readonly staged?: Staged | undefined
   readonly reach?: readonly string[] | undefined
 }
 
-/** The job that gets children. */
+/** Describes the job to which children are being added. */
 export type NewParent = {
   readonly id: string
-  /** Undefined: its links are staged before it is added. They share its commit, so its family names it as well. */
+  /**
+   * This is undefined if the links are staged before the parent is added. They take effect in the commit that
+   * adds the parent, so the family's era and number identify the parent equally well.
+   */
   readonly runId: string | undefined
   readonly key: Content | undefined
   readonly bullmqQueue: string | undefined
@@ -66,19 +74,23 @@ export function asParent(transaction: Transaction, status: Status, bullmqQueue?:
   const { children, keyHash, dataAt } = status
   const key = keyHash === undefined ? undefined : keyIn(transaction.record(dataAt))
   const ofBullmq = children?.bullmqQueue ?? bullmqQueue
-  // BullMQ has a rule of its own for a child that is there: it is adopted.
+  // A BullMQ root needs no branch name, because BullMQ has its own rule for a child that already exists: the
+  // parent adopts it.
   const branch =
     branchBelow(status.parent) ?? (ofBullmq === undefined ? rootName(transaction, status) : undefined)
   return { id: givenIdOf(status), runId: runIdOfJob(status), key, children, branch, bullmqQueue: ofBullmq }
 }
 
-/** For a job whose links are staged before it is added. */
+/** Describes a parent whose links are staged before the parent itself is added. */
 export function asNewParent(id: string, job: ChangeOf<'add'>, branch?: string): NewParent {
   const { past, key, bullmqQueue } = job
   return { id, runId: past?.runId, key, bullmqQueue, branch, children: undefined }
 }
 
-/** A root that is restored to a time before its children has it still, but not a later job with its id. */
+/**
+ * Returns the branch name for a root's children. It stays the same if the root is restored to a time before
+ * it had children, but differs for a later job with the same id.
+ */
 function rootName({ store }: Transaction, root: Status): string {
   return hashOf('status', `${store.queue} ${root.addedAt} ${givenIdOf(root)}`)[0].toString(36)
 }
@@ -87,7 +99,10 @@ export function familyFor(transaction: Transaction, { children, bullmqQueue }: N
   return children ?? { ...newFamily(transaction.count('lastTurn'), eraOf(transaction.counters)), bullmqQueue }
 }
 
-/** Returns a link for each child, which has the descendants of that child too. Their indexes follow the last of the family. */
+/**
+ * Returns a link for each child, which also contains that child's descendants. The indexes continue after the
+ * parent's last link.
+ */
 export function linksTo(
   transaction: Transaction,
   parent: NewParent,
@@ -95,14 +110,15 @@ export function linksTo(
   all: readonly Descendant[],
 ): StoredLink[] {
   return subtreesOf(all).map((subtree, i) => {
-    // The sender's clock is compared now, since its children may reach their queues much later.
+    // Clock skew is corrected now, because the children may reach their queues much later.
     const jobs = subtree.map(({ sentAt, ...job }): Descendant => {
       const { deliverAt } = byClusterClock(transaction, { ...job, sentAt: sentAt ?? transaction.now })
       return { ...job, ...(deliverAt !== undefined && { deliverAt }) }
     })
     const { queue, id, bullmqQueue, ifFailed = 'failParent', key = parent.key } = jobs[0]!
     const above = parent.runId ?? `${era}.${number}`
-    // A parent of BullMQ may have several children with one id, one after the other.
+    // A BullMQ parent may have several children with the same id, one after another, and each needs its own
+    // run id.
     const child = withRunId(
       jobs[0]!,
       transaction.store.queue,
@@ -127,7 +143,10 @@ export function linksTo(
   })
 }
 
-/** Returns for each child a list of itself and its descendants. Their `under` counts from the first of those. */
+/**
+ * Returns one list for each child: the child, followed by its descendants. In each list, `under` is
+ * renumbered so that the first descendant has index 0.
+ */
 function subtreesOf(all: readonly Descendant[]): Descendant[][] {
   const subtrees: Descendant[][] = []
   const places: (readonly [subtree: Descendant[], index: number])[] = []
@@ -139,32 +158,35 @@ function subtreesOf(all: readonly Descendant[]): Descendant[][] {
   return subtrees
 }
 
-/** Returns false if the parent has this child already. */
+/** Returns false if the parent already has this child. Otherwise drops any staged link with the same name. */
 export function makeWayFor(transaction: Transaction, link: StoredLink): boolean {
   const name = linkName(link)
   const row = transaction.store.rowOf('link', name)
-  // A handler that runs again adds all its children again, and their links may each lie in another batch.
+  // Check the in-memory row first to avoid a read. A handler that runs again adds all its children again, and
+  // each of their links may be in a different batch of the queue log.
   if (
     row !== undefined &&
     !transaction.hasChanged('link', name) &&
-    !isUnborn(transaction.store.table, link.family, linkIndexOf(row))
+    !isPendingChild(transaction.store.table, link.family, linkIndexOf(row))
   )
     return false
   const known = transaction.row<StoredLink>('link', name)
-  if (known !== undefined && !isUnborn(transaction.store.table, known.family, known.index)) return false
+  if (known !== undefined && !isPendingChild(transaction.store.table, known.family, known.index)) return false
   if (known !== undefined) dropLink(transaction, known)
   return true
 }
 
 /**
- * On Redis an id is free once its job is gone, also among the children of one parent. So such a child gets a new link, unless its sender
- * has seen the job of the old one. Its own leader then finds whether that is there after all. Returns the link that has to give way.
+ * Returns the old link that this link replaces, if there is one. On Redis an id is free once its job is gone,
+ * even among the children of one parent. So a BullMQ child with a known id gets a new link, unless its sender
+ * has seen the job of the old link. The leader of the child's queue then finds out whether that job still
+ * exists.
  */
 function replacedBy(transaction: Transaction, link: StoredLink): StoredLink | undefined {
   const name = linkName(link)
   if (!isOfBullmq(link) || transaction.hasChanged('link', name)) return undefined
   const known = transaction.row<StoredLink>('link', name)
-  const isChild = known !== undefined && !isUnborn(transaction.store.table, known.family, known.index)
+  const isChild = known !== undefined && !isPendingChild(transaction.store.table, known.family, known.index)
   return isChild && known.token !== link.jobs![0]!.adopts?.link ? known : undefined
 }
 
@@ -185,7 +207,10 @@ export function withoutReplaced(
   return family
 }
 
-/** Counts the rows that a job takes at once with these descendants. A handler that runs again adds children which it has already. */
+/**
+ * Counts the rows that are needed right away to store a job with these descendants. Existing links do not
+ * count, because a handler that runs again adds children that the job already has.
+ */
 export function newRowsOf(
   store: Store,
   parent: Pick<Status, 'children'> | null,
@@ -198,7 +223,10 @@ export function newRowsOf(
   return Number(parent === null) + all.filter(one => one.under === undefined && isNew(one)).length
 }
 
-/** Returns why a job cannot get these descendants; null: it can. Nothing is written. `parent` null: it is added with them. */
+/**
+ * Returns an error if the job cannot get these descendants, and null if it can. Nothing is written. `parent`
+ * is null if the job is being added together with them.
+ */
 export function descendantsError(
   transaction: Transaction,
   parent: Pick<Status, 'children'> | null,
@@ -221,7 +249,7 @@ export function descendantsError(
   return rows === 0 ? null : takeRows(rows, rowsBelow(all))
 }
 
-/** Returns a job that exists and has these descendants too, or with why it cannot have them. */
+/** Adds descendants to an existing job. Returns its new status, or the reason why it cannot have them. */
 export function withMoreChildren(
   transaction: Transaction,
   status: Status,
@@ -234,15 +262,18 @@ export function withMoreChildren(
   const error =
     childrenCapError(transaction, parent.key, descendants) ??
     descendantsError(transaction, parent, descendants, context)
-  // BullMQ's handlers fail with a refusal, and use an attempt.
+  // A BullMQ handler cannot wait for capacity. It fails when it is refused, which uses up an attempt.
   const runsAgain =
     error?.error?.code === 'SCHEDULE_FULL' && status.list === 'active' && bullmqQueue === undefined
   if (error !== null) return runsAgain ? waitForCapacity(transaction, status, descendants, error) : error
   const children = withDescendants(transaction, parent, descendants, context.staged)
-  return { ...status, children, ...(children.open !== status.children?.open && { roomWaits: undefined }) }
+  return { ...status, children, ...(children.open !== status.children?.open && { capacityWaits: undefined }) }
 }
 
-/** `count` of the result tells the worker how long to wait. */
+/**
+ * Decides whether the job may run again later, when there may be capacity for its children. If so, `count` in
+ * the result is the number of earlier waits, from which the worker computes its backoff.
+ */
 function waitForCapacity(
   transaction: Transaction,
   status: Status,
@@ -250,21 +281,24 @@ function waitForCapacity(
   full: ChangeResult,
 ): ChangeResult {
   const { store } = transaction
-  const { roomWaits = 0, children } = status
+  const { capacityWaits = 0, children } = status
   const mayWait = mayWaitForCapacity(
     newRowsOf(store, status, all) + rowsBelow(all),
     store.passingRows(),
-    roomWaits,
+    capacityWaits,
   )
-  transaction.put({ ...status, roomWaits: mayWait ? roomWaits + 1 : undefined })
-  if (mayWait) return { ...full, count: roomWaits }
+  transaction.put({ ...status, capacityWaits: mayWait ? capacityWaits + 1 : undefined })
+  if (mayWait) return { ...full, count: capacityWaits }
   return refusal(
     'NO_ROOM_FOR_CHILDREN',
     `the job has ${children ? childCount(children) : 0} children, and the leader of the schedule of ${store.queue} has no room for ${all.length} more. A parent keeps a link to each child until it has finished. Run fewer such jobs at a time, or raise the node's --memory. Then retry the job`,
   )
 }
 
-/** Stores the links, and returns the family that the job has with them. {@link descendantsError} must have found nothing. */
+/**
+ * Stores the links, and returns the job's family including them. The caller must first check that
+ * {@link descendantsError} returns null.
+ */
 export function withDescendants(
   transaction: Transaction,
   parent: NewParent,
@@ -285,10 +319,13 @@ export function withDescendants(
   return { ...before, next: before.next + links.length, open: before.open + count, queues }
 }
 
-/** Returns the number of the links. It reads a list of the table. */
+/**
+ * Hands the staged links to their parent and to the outbox, and returns their number. This reads a list of
+ * the status table, which does not show the changes of the open transaction.
+ */
 function adopt(transaction: Transaction, { family, from, end }: Staged, queues: readonly string[]): number {
   const names = new Map(queues.map(queue => [queueHashOf(queue), queue]))
-  const rows = unbornRowsOf(transaction.store.table, { family: family.number, from, end })
+  const rows = pendingChildRowsOf(transaction.store.table, { family: family.number, from, end })
   for (const { id, keyHash } of rows)
     transaction.effects.add('outgoing', {
       about: 'links',
@@ -315,14 +352,17 @@ export function attach(
 export function detach(transaction: Transaction, status: Status): ChangeResult {
   const { id, parent } = status
   if (parent === undefined || !isAwaited(status)) return { id, count: 0 }
-  // Its aliases go with its row.
+  // Deleting the row first also deletes its aliases, one of which may refer to the parent.
   transaction.delete(id)
   transaction.put({ ...status, parent: undefined })
   report(transaction, { id: givenIdOf(status), parent, outcome: 'detached' })
   return { id, count: 1 }
 }
 
-/** Returns why a caller may not remove the descendants of a job, which lie in `queues`; null: it may. */
+/**
+ * Returns an error if the caller may not remove a job's descendants, which are in `queues`. Returns null if
+ * the caller may.
+ */
 export function reachError(
   id: string,
   queues: readonly string[] | undefined,
@@ -336,14 +376,17 @@ export function reachError(
   )
 }
 
-/** Each link of an order stores this. So it has the queues that the job is known to need, and only some others. */
+/**
+ * Returns the allowed queues to store with an order. Every link that carries the order stores this list, so
+ * its length is limited, and the queues that the job is known to need come first.
+ */
 export function reachFor({ children }: Status, reach: ChangeContext['reach']): ChangeContext['reach'] {
   if (reach === undefined) return undefined
   const known = children!.queues.filter(queue => reach.includes(queue))
   return [...new Set([...known, ...reach])].slice(0, REACH_MAX)
 }
 
-/** Cancels a job unless it has completed, and the rest of the flow below it. */
+/** Cancels the flow below a job, and the job itself unless it has completed. */
 export function cancel(transaction: Transaction, status: Status, reach: ChangeContext['reach']): void {
   if (status.children !== undefined) giveOrder(transaction, status, 'cancel', reachFor(status, reach))
   if (status.list === 'completed' || isCancelled(status)) return

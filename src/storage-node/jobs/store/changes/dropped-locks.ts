@@ -1,4 +1,5 @@
-// A job that is removed while it runs keeps its slot until its worker has ended it. A row tells that to the next leader, and expires with the lock.
+// A job that is removed while it runs keeps its concurrency slot until its worker ends the attempt. A row
+// records this for the next leader, and expires with the lock.
 
 import { unlessNotReady } from '../../log/not-ready.ts'
 import type { Status } from '../../rules/status.ts'
@@ -14,7 +15,7 @@ export type DroppedLock = {
   readonly ms: number
 }
 
-/** No other row among the notes has a key. */
+/** This key hash marks the rows of dropped locks. No other row in the list of notes has a key hash. */
 const MARK = 1
 
 export function keepDroppedLock(transaction: Transaction, { claim, keyHash = 0, worker = '' }: Status): void {
@@ -33,7 +34,9 @@ export function droppedRowsIn(table: StatusTable): Row[] {
   return Array.from({ length: ids.length / 2 }, (_, i) => table.get([ids[2 * i]!, ids[2 * i + 1]!])!)
 }
 
-/** If this fails, the row keeps a slot at the next leader for no longer than the lock would have. */
+/**
+ * If the write fails, the row occupies a slot at the next leader, but only until the lock would have expired.
+ */
 export function forgetDroppedLock(store: Store, lock: number): void {
   if (store.rowOf('droppedLock', lock) === undefined) return
   void unlessNotReady(

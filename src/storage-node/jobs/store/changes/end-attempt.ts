@@ -7,7 +7,7 @@ import type { Family } from '../../rules/family.ts'
 import { isOfBullmq } from '../../rules/family.ts'
 import type { Status } from '../../rules/status.ts'
 import { endRule, isFinished, stateOf } from '../../rules/status.ts'
-import { isUnborn } from '../../rules/table/link-rows.ts'
+import { isPendingChild } from '../../rules/table/link-rows.ts'
 import { addToOutbox, outboxFault } from '../durable/event-rows.ts'
 import { takeKeptSignal } from '../durable/signals.ts'
 import { stepFault, withoutSteps } from '../durable/stored-steps.ts'
@@ -25,10 +25,10 @@ export type End = Omit<ChangeOf<'end'>, 'id' | 'lock'> &
   Pick<EndCommand, 'resultError' | 'goesFirst' | 'hasReceipt' | 'holdsQueue'> &
   NonNullable<Ending['durable']>
 
-/** A job whose events find no room runs again after this time. */
+/** A job runs again after this delay if the outbox has no capacity for its events. */
 const FULL_OUTBOX_MS = 30_000
 
-/** Ends an attempt. `name` left out: whichever attempt runs. */
+/** Ends an attempt. If `name` is undefined, it ends whichever attempt is running. */
 export function end(
   transaction: Transaction,
   before: Status,
@@ -41,7 +41,8 @@ export function end(
   if (rule === 'lockLost' || (rule === 'repeat' && !mayRepeat(before.ended!, given)))
     return wrongState(before, 'LOCK_LOST', 'and this attempt counts no more')
   if (rule === 'repeat') return { id, state: stateOf(before), at: before.ended!.at }
-  // Its lock has expired, so it is back already. The end of its attempt would reset its count of stalls.
+  // The lock has expired, so the job is already back in the queue. Ending the attempt would reset the job's
+  // stall count.
   if (before.list !== 'active' && isGivingBack(given))
     return { id, state: stateOf(before), at: transaction.now }
   const instead = endInstead(transaction, before, given)
@@ -62,7 +63,8 @@ export function end(
   const ending = given.resetsSteps ? withoutSteps(transaction, job) : job
   const status = takeKeptSignal(transaction, carryOut(transaction, ending, { ...given, type: 'end' }))
   if (given.events !== undefined && status.list === 'completed') addToOutbox(transaction, given.events)
-  // The hold of the queue has begun a moment earlier, and must not end before its own job is due.
+  // The queue was put on hold a moment before this job's delay began. Extend the hold, so that it does not
+  // end before the job that caused it is due.
   const { direct, now } = transaction
   if (
     given.holdsQueue &&
@@ -76,7 +78,10 @@ export function end(
   return { id, state: stateOf(status), at: transaction.now }
 }
 
-/** An acknowledgement has no refusal. So one whose wait or events cannot be stored ends its attempt in another way. */
+/**
+ * A worker cannot handle a refused acknowledgement. So if the job's wait or its events cannot be stored, this
+ * returns a different outcome for the attempt. Otherwise it returns null.
+ */
 function endInstead(transaction: Transaction, job: Status, { wait, events }: End): End | null {
   const ofWait = wait && stepFault(job)
   if (ofWait) return { outcome: 'failed', reason: ofWait }
@@ -84,7 +89,10 @@ function endInstead(transaction: Transaction, job: Status, { wait, events }: End
   return ofEvents ? { outcome: 'postponed', reason: ofEvents, delayMs: FULL_OUTBOX_MS } : null
 }
 
-/** In BullMQ a job cannot complete without its children, nor wait beside one that has failed it. */
+/**
+ * In BullMQ a job cannot complete while it has unfinished children. It can neither complete nor wait once a
+ * child has failed it.
+ */
 function childrenError(status: Status, { outcome, descendants, hasReceipt }: End): ChangeResult | null {
   if (descendants !== undefined && outcome !== 'waiting')
     return refusal('INVALID_REQUEST', `the outcome is ${outcome}; expected waiting, with descendants`)
@@ -97,7 +105,10 @@ function childrenError(status: Status, { outcome, descendants, hasReceipt }: End
   return null
 }
 
-/** Returns the job and its new children, or with the result of a change after which its attempt goes on. */
+/**
+ * Returns the job's status with its new children. If the attempt continues instead, because the change is
+ * refused or `ifOpen` is not met, it returns the result of the change.
+ */
 function aboutToWait(
   transaction: Transaction,
   status: Status,
@@ -116,10 +127,10 @@ function isOpen(
 ): boolean {
   if (children === undefined || id === undefined) return (children?.open ?? 0) > 0
   const link = transaction.row<StoredLink>('link', linkName({ family: children.number, queue, id }))
-  return link?.state === 'open' && !isUnborn(transaction.store.table, link.family, link.index)
+  return link?.state === 'open' && !isPendingChild(transaction.store.table, link.family, link.index)
 }
 
-/** Lets a lock begin again. */
+/** Renews a lock for its full duration, counted from now. */
 export function renew(transaction: OpenTransaction, status: Status, name: AttemptName): ChangeResult {
   if (status.list !== 'active' || !isAttempt(name, status.claim))
     return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')

@@ -1,4 +1,5 @@
-// How the links, reports and orders of flows are stored in a schedule.
+// Stores the rows of flows in a queue log. A link connects a parent to one child, a report carries a child's
+// outcome to its parent, and an order passes an action such as cancel or retry down to all children.
 
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import { hashOf } from '../../log/job-keys.ts'
@@ -10,18 +11,23 @@ import type { Reader } from '../reader.ts'
 import type { Store } from '../store.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
 
-/** A longer text has rows of its own, or it would be written again with each change of its link. */
+/**
+ * A longer text is stored in separate rows. Otherwise it would be rewritten with every change of its link.
+ */
 export const INLINE_LENGTH_MAX = 16 * 1024
 
 type WithResult = { readonly result?: string | undefined; readonly isResultApart?: true | undefined }
 
-/** Until its child has succeeded it has that child and its descendants, as `jobs` or in so many parts. */
+/**
+ * Until its child has succeeded, a link contains that child and its descendants. They are either inline in
+ * `jobs`, or split into `jobParts` separate rows.
+ */
 export type StoredLink = Link &
   WithResult & {
     readonly jobs?: readonly Descendant[] | undefined
     readonly jobParts?: number | undefined
     readonly reach?: readonly string[] | undefined
-    /** Of its order. */
+    /** The serial number of the order that this link carries. */
     readonly serial?: number | undefined
   }
 
@@ -33,15 +39,18 @@ export type StoredReport = Report &
     readonly probe?: Probe | undefined
   }
 
-/** It is carried out for the links from the index `from` on. `release`: their parent is gone, and their children go on. */
+/**
+ * An order still has to be applied to the links from index `from` on. The type `release` means that the
+ * parent is gone and its children continue without it.
+ */
 export type StoredOrder = {
   readonly type: 'release' | 'retry' | ChildOrder
   readonly family: number
   readonly parentId: string
   readonly from: number
-  /** No other order has it. Releases before 0.9 leave it out. */
+  /** This number is unique among orders. Releases before 0.9 did not store it. */
   readonly serial?: number | undefined
-  /** The queues that it may reach. Left out: all. */
+  /** The order may only affect these queues. If this is omitted, it may affect all. */
   readonly reach?: readonly string[] | undefined
 }
 
@@ -51,7 +60,10 @@ export function linkName({ family, queue, id }: Pick<Link, 'family' | 'queue' | 
   return `${family} ${queue} ${id}`
 }
 
-/** The row of a link or a report has the hash of the other queue, so those for one queue are found without a read. */
+/**
+ * The row of a link or a report has the hash of the other queue's name, so the rows for one queue can be
+ * found without reading the queue log.
+ */
 export function queueHashOf(queue: string): number {
   return hashOf('session', queue)[0] || 1
 }
@@ -60,7 +72,7 @@ export function putLink(transaction: OpenTransaction, link: StoredLink): void {
   transaction.setRow('link', linkName(link), link, placingOfLink(link, queueHashOf(link.queue)))
 }
 
-/** Stores a link of which its child has to hear. */
+/** Stores a link, and has the outbox send it to the leader of the child's queue. */
 export function sendLink(transaction: OpenTransaction, link: StoredLink, isNew = false): void {
   putLink(transaction, link)
   const name = linkName(link)
@@ -88,7 +100,7 @@ export function jobPartName(link: Link, part: number): string {
   return `${part} ${linkName(link)}`
 }
 
-/** Undefined: it has them no longer. */
+/** Returns the child and its descendants, or undefined if the link no longer contains them. */
 export function jobsOf(reader: Reader, link: StoredLink): readonly Descendant[] | undefined {
   if (link.jobParts === undefined) return link.jobs
   const parts: (string | undefined)[] = []
@@ -102,7 +114,10 @@ export function putPart(transaction: OpenTransaction, name: string, text: string
   transaction.setRow('part', name, text, { list: 'parts', sortKey: 0 })
 }
 
-/** Returns the fields with which a link or a report has this result, in the place of the one that it had. */
+/**
+ * Replaces the result of a link or a report, and returns the fields to store in it. A long result gets a
+ * separate row.
+ */
 export function withResult(
   transaction: OpenTransaction,
   name: string,
@@ -136,7 +151,9 @@ export function reportName({
   return probe === undefined ? name : `probe ${probe.queue} ${probe.token} for ${name}`
 }
 
-/** It takes the place of a report of the same child that has not arrived yet. */
+/**
+ * Stores a report for the parent. It replaces any report of the same child that has not been delivered yet.
+ */
 export function report(
   transaction: Transaction,
   { result, ...given }: Omit<StoredReport, 'isResultApart'>,
@@ -174,7 +191,7 @@ export function orderName({ type, family }: Pick<StoredOrder, 'type' | 'family'>
   return `${family} ${type}`
 }
 
-/** True if the parent of a link is gone, also if the order that says so has not come to this link yet. */
+/** Returns true if the link's parent is gone, even if the resulting order has not reached this link yet. */
 export function isOrphaned(store: Store, { state, family }: Link): boolean {
   const hasOrder = (type: StoredOrder['type']): boolean =>
     store.rowOf('order', orderName({ type, family })) !== undefined
@@ -183,7 +200,10 @@ export function isOrphaned(store: Store, { state, family }: Link): boolean {
   )
 }
 
-/** Orders are carried out one after the other. One that is given again begins again. */
+/**
+ * Stores an order for a job's children. Orders are applied one after another. An order that is given again
+ * restarts from the first link.
+ */
 export function giveOrder(
   transaction: Transaction,
   { id: parentId, children }: Status,
@@ -203,19 +223,24 @@ export function giveOrder(
   transaction.effects.add('family', family)
 }
 
-/** The notes about an order outlast any wait for it. */
+/** The notes about an order are kept longer than any client waits for that order. */
 const ORDER_NOTE_MS = 86_400_000
 
 export function putOrderNote(transaction: OpenTransaction, name: string, value: string): void {
   transaction.setNote(name, { name, value, expiresAt: transaction.now + ORDER_NOTE_MS, sortKey: null })
 }
 
-/** This note has a queue with descendants that the last order for a family was not allowed to reach. */
+/**
+ * Names the note that records a queue whose descendants the family's last order was not allowed to affect.
+ */
 export function unreachedName(family: number): string {
   return `dmq:unreached ${family}`
 }
 
-/** This note has the family of a child that was removed with its descendants. An order from its parent waits for those too. */
+/**
+ * Names the note that records the family number of a child that was removed with its descendants. An order
+ * from the child's parent uses it to wait for those descendants too.
+ */
 export function removedName({ queue, token }: Pick<Parent, 'queue' | 'token'>): string {
   return `dmq:removed ${queue} ${token}`
 }

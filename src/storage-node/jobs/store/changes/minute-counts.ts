@@ -1,4 +1,5 @@
-// The counts of finished jobs by the minute. The present one is among the counters, and the earlier ones have a row.
+// Counts finished jobs per minute, for BullMQ's metrics. The current minute is stored with the queue's
+// counters, and the earlier minutes are stored in a separate row.
 
 import type { ChangeOf } from 'dmq-wire/rest/job-change-schemas'
 import type { ReadAnswer } from 'dmq-wire/rest/job-read-schemas'
@@ -14,7 +15,8 @@ export function countInMinute(
   { at, points: pointsMax }: NonNullable<ChangeOf<'end'>['metrics']>,
 ): void {
   const before = transaction.counters.minutes?.[list]
-  // Beside a large result there may be no room for the row, and a later job ends the minute.
+  // After a large result the row may not fit into the batch. In that case the job counts for the current
+  // minute, and a later job closes that minute.
   const { minutes, ended } = minutesAfter(
     before,
     transaction.isHalfFull ? (before?.minuteAt ?? at) : at,

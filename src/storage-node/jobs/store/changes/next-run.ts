@@ -1,4 +1,4 @@
-// Keeps a job scheduler of BullMQ going when a worker of another library takes its job.
+// Keeps a BullMQ job scheduler running when its job is taken by a worker that does not use BullMQ.
 
 import { movedOn, schedulerIn, schedulerJobId, schedulerNoteName } from 'dmq-wire/rest/bullmq-schedulers'
 import { contentOf } from 'dmq-wire/rest/record-line'
@@ -13,7 +13,10 @@ import { jobIn } from './steps.ts'
 
 type Options = { readonly repeat?: { readonly count?: number } }
 
-/** Adds the job that follows this one, in the commit of its lock. Returns this one as no scheduler waits for it any more. */
+/**
+ * Adds the scheduler's next job in the commit that locks this one. Returns this job's status, without the
+ * `NEXT_RUN` mark if the scheduler no longer depends on it.
+ */
 export function addNextRun(transaction: Transaction, status: Status): Status {
   const { now } = transaction
   const { scheduler: name = '', opts: text = '{}' } = status.fields!

@@ -1,4 +1,4 @@
-// What clients store beside the jobs: notes, and events of their own.
+// Stores what clients keep in a queue besides jobs: notes, which are named texts, and custom events.
 
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
@@ -51,7 +51,7 @@ export async function removeNotes(
   for (const row of rows) {
     if (seen > from && transaction.isHalfFull) break
     seen += 1
-    // The last requests of clients lie in the same list.
+    // The same list also contains other rows, such as the last request of each client.
     const record = await store.recordAt(row.offset)
     if (record !== null && hasKind(record, 'note')) transaction.deleteRowOf(record)
     else passed += 1

@@ -1,4 +1,4 @@
-// BullMQ's changes of the oldest jobs in one state, a page for each request.
+// Implements BullMQ's bulk changes of the oldest jobs in one state. Each request handles one page.
 
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
@@ -9,10 +9,12 @@ import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { move } from './changes.ts'
 import { carryOut } from './steps.ts'
 
-/** One request looks at no more jobs to find those that it means. */
+/** One request scans at most this many jobs to find those that match. */
 const SCANNED_MAX = 10_000
 
-/** The response is stored too, for a repeat of its request. */
+/**
+ * These bytes are reserved for each job, because the response is stored too, in case the request is repeated.
+ */
 const FOLLOW_UP_BYTES = 80
 
 export function moveAll(open: OpenTransaction, given: ChangeOf<'moveAll'>): Promise<ChangeResult> {
@@ -39,7 +41,9 @@ export function removeAll(open: OpenTransaction, given: ChangeOf<'removeAll'>): 
   })
 }
 
-/** `count` in its result: the jobs of the state that it has not come to look at, and that may be meant too. */
+/**
+ * `count` in the result is the number of jobs in the state that were not scanned yet, and that may match too.
+ */
 async function forOldest(
   open: OpenTransaction,
   {

@@ -4,14 +4,20 @@ import type { Status } from '../../rules/status.ts'
 import type { Store } from '../store.ts'
 import type { StoredNote, Transaction } from '../transaction.ts'
 
-/** `heldMs`: the job must not begin for so long, since its window is full. `windowEnd`: of the window that has counted it. */
+/**
+ * `heldMs` is set if the rate limit window is full, and says how long the job must wait. `windowEnd` is the
+ * end of the window in which the job was counted.
+ */
 export type Entry = { readonly heldMs?: number; readonly windowEnd?: number }
 
 export function hasWindow(store: Store, given: RateWindow): boolean {
   return given.max !== undefined || store.rowOf('note', WINDOW_NOTES.rule) !== undefined
 }
 
-/** Counts a job that begins. As on Redis, a parent that only has to fail waits for the window, and is not counted. */
+/**
+ * Counts a starting job against the rate limit. As on Redis, a parent that only runs in order to fail waits
+ * for the window, but is not counted.
+ */
 export function enterWindow(transaction: Transaction, given: RateWindow, { children }: Status): Entry {
   const { now, store } = transaction
   const rule = store.rowOf('note', WINDOW_NOTES.rule) && transaction.note(WINDOW_NOTES.rule)
@@ -28,7 +34,7 @@ export function enterWindow(transaction: Transaction, given: RateWindow, { child
   return { windowEnd: expiresAt }
 }
 
-/** Takes back the count of a job that no handler has got, if its window is still open. */
+/** Undoes the count for a job that never reached a handler, if its window is still open. */
 export function leaveWindow(transaction: Transaction, windowEnd: number): void {
   const open = transaction.note(WINDOW_NOTES.count)
   const count = Number(open?.value)
@@ -37,32 +43,34 @@ export function leaveWindow(transaction: Transaction, windowEnd: number): void {
   if (transaction.note(WINDOW_NOTES.full) !== undefined) transaction.setNote(WINDOW_NOTES.full, null)
 }
 
-/** A client holds the queue with a count that is above every limit. */
+/** A client rate-limits the queue manually by storing a count that is above every limit. */
 function isHold({ value }: StoredNote): boolean {
   return Number(value) >= Number.MAX_SAFE_INTEGER
 }
 
-/** Resolves with the end of the window, if no more jobs may begin in it. */
+/** Resolves with the end of the current window if no more jobs may start in it, and with null otherwise. */
 export async function fullUntil(store: Store): Promise<number | null> {
   const noteOf = (name: string) => store.valueAt<StoredNote>(store.rowOf('note', name))
   const open = await noteOf(WINDOW_NOTES.count)
-  if (open?.expiresAt == null || open.expiresAt <= store.schedule.now) return null
+  if (open?.expiresAt == null || open.expiresAt <= store.queueLog.now) return null
   return isHold(open) || (await noteOf(WINDOW_NOTES.full))?.expiresAt === open.expiresAt
     ? open.expiresAt
     : null
 }
 
-/** Resolves with the limit if workers have filled the last window, and are on their way to fill this one. */
+/**
+ * Resolves with the limit if workers have filled the last window, and are on pace to fill the current one.
+ */
 export async function reachedMaxOf(store: Store): Promise<number | undefined> {
   if (store.lastFullWindow === null) return undefined
   const { max, ms, end } = store.lastFullWindow
-  const { now } = store.schedule
+  const { now } = store.queueLog
   const open = await store.valueAt<StoredNote>(store.rowOf('note', WINDOW_NOTES.count))
   const count = (open?.expiresAt ?? 0) > now ? Number(open!.value) : 0
   return count >= (now < end ? max : Math.floor((max * (now - end)) / ms)) ? max : undefined
 }
 
-/** A client may store any text. */
+/** Parses the stored rate limit. A client may store any text there, so an invalid one means no limit. */
 function ruleIn(text: string): RateWindow {
   try {
     const { max, ms } = JSON.parse(text)

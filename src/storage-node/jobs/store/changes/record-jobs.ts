@@ -1,4 +1,5 @@
-// Jobs that begin as records: the events of a subscription, and what is due in the schedule of its queue.
+// Creates jobs from records: from the events of a subscribed topic, and from the delayed records and
+// repeating jobs that become due in the queue log.
 
 import { firstCharacters } from 'dmq-wire/base/characters'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
@@ -35,7 +36,9 @@ export function mayBeId(text: string): boolean {
   return text !== '' && text.length <= STATUS_LIMITS.idLength && !text.startsWith(ASIDE_PREFIX)
 }
 
-/** Stores the data of a record, and returns a status that has yet to take its first step. */
+/**
+ * Stores a record as the data of a job. Returns the job's initial status, which the caller still has to add.
+ */
 export function factsOfRecord(
   transaction: Transaction,
   id: string,
@@ -65,7 +68,10 @@ export function factsOfRecord(
   }
 }
 
-/** Adds each in the commit that moves its time or takes it out of the schedule. Resolves with why some are left; null: none is. */
+/**
+ * Adds a job for each due run, in the same commit that advances the run's due time or deletes its record from
+ * the queue log. Resolves with the reason why some runs were not added, or with null if all were.
+ */
 export async function addDueRuns(store: Store, runs: readonly DueRun[]): Promise<string | null> {
   let fault: string | null = null
   const added = new Set<DueRun>()
@@ -79,11 +85,11 @@ export async function addDueRuns(store: Store, runs: readonly DueRun[]): Promise
       },
     ),
   )
-  store.schedule.onJobs()
+  store.queueLog.onJobs()
   return fault ?? (added.size < runs.length ? 'a job is too large for the schedule beside its status' : null)
 }
 
-/** Returns why it cannot be added now. */
+/** Returns the reason why the run cannot be added now, or null if it was added. */
 function addRun(
   transaction: Transaction,
   { record, isRepeating, isCurrent, successorAt }: DueRun,
@@ -96,7 +102,7 @@ function addRun(
   if (refusal !== null) return refusal.error!.message
 
   const hasId = isShort && (known === undefined || isFinished(known))
-  // It tells this run from all others, and gives an id to one that overlaps with its predecessor.
+  // The position is unique to this run. It also provides an id if the previous run is still unfinished.
   const position: Position = { partition: NO_PARTITION, offset: transaction.count('lastTurn') }
   if (hasId && known !== undefined) replace(transaction, known)
   const runId = firstCharacters(
@@ -114,7 +120,8 @@ function addRun(
     { ...status, runId, isRun: isRepeating || undefined },
     { type: 'add', dueAt: undefined },
   )
-  // A client may replace the job until this is appended, and its record must then stay the last with that key.
+  // A client may replace the delayed or repeating job before this batch is appended. The client's record must
+  // then remain the last one with that key, so a placeholder is written instead.
   const successor = (): OwnRecord =>
     isCurrent() ? (successorAt(position) as OwnRecord) : partRecord('logLine', '', null)
   transaction.add(successor, wanted, contentBytes(record))

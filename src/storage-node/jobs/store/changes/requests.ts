@@ -1,4 +1,4 @@
-// One request of changes within a transaction, which other requests may share.
+// Applies the changes of one request within a transaction, which other requests may share.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Soon } from 'dmq-wire/base/soon'
@@ -15,12 +15,15 @@ import { apply } from './changes.ts'
 import type { ChangeContext } from './children.ts'
 import { refusal } from './steps.ts'
 
-/** A client's last request is remembered for longer than it is repeated. */
+/** A client's last request is remembered for longer than the client retries it. */
 const CLIENT_MS = 600_000
-/** What the stored response takes for each change. */
+/** These bytes are reserved in the stored response for the result of each change. */
 const RESULT_BYTES = 200
 const SUCCESSOR_CHANGES = 4
-/** A job that is refused so will be sent again. Under order by key, no later job of its key may be stored before that. */
+/**
+ * A job that is refused with one of these errors will be sent again. In a queue with order by key, no later
+ * job with the same key may be stored before it.
+ */
 const LACKS_CAPACITY: ReadonlySet<string | undefined> = new Set([
   'KEY_IS_FULL',
   'SCHEDULE_FULL',
@@ -30,24 +33,33 @@ const NOT_MADE: Changed = { results: [] }
 
 type StoredRequest = Changed & { readonly request: number }
 
-/** The room in other queues for the children of a request. */
-export type HeldCapacity = {
-  /** By the indexes of the changes. */
+/** Describes the capacity that other queues have reserved for the children of a request. */
+export type ReservedCapacity = {
+  /** The errors of the changes that were refused capacity, keyed by the index of the change. */
   readonly faults: Readonly<Record<number, ChangeError>>
-  /** True: the change behind these results may be refused only because of the room held for one of them that was not added. */
+  /**
+   * Returns true if the next change may have been refused only because of capacity that was reserved for an
+   * earlier change, which was then not added.
+   */
   readonly isInDoubt: (results: readonly ChangeResult[]) => boolean
-  /** Gives back the room of the flows that were not added. */
+  /** Releases the capacity that was reserved for flows that were not added. */
   readonly settle: (added: readonly ChangeResult[]) => Promise<unknown>
 }
 
-/** `faults`: why the asked node has refused changes, by their indexes. `staged`: for the first change. */
+/**
+ * `faults` has the errors of the changes that the receiving node has already refused, keyed by their index.
+ * `staged` applies only to the first change.
+ */
 export type ChangeRequest = Omit<ChangeContext, 'takeRows' | 'keyError' | 'isSuccessor'> & {
-  readonly capacity?: HeldCapacity | undefined
+  readonly capacity?: ReservedCapacity | undefined
   readonly body: ChangesBody
   readonly faults?: Readonly<Record<string, ChangeError>> | undefined
 }
 
-/** True if it reads no list of the table, which would lack the changes of the requests before it. */
+/**
+ * Returns true if the request may join an open transaction. It must not read any list of the status table,
+ * because the lists do not show the changes of earlier requests in that transaction.
+ */
 export function mayJoin({ body, staged }: ChangeRequest): boolean {
   return (
     staged === undefined &&
@@ -69,7 +81,8 @@ export async function applyRequest(
   const known = checking instanceof Promise ? await checking : checking
   if (known !== null) return known
 
-  // A running job that cannot add its successor would end a whole series, and only jobs that go on free capacity.
+  // Capacity limits do not apply when a running job adds its successor. A refusal would end the whole series,
+  // and capacity is only freed by jobs that make progress.
   const isSuccessor =
     ifJobs?.some(({ state }) => state === 'active') === true &&
     changes.length <= SUCCESSOR_CHANGES &&
@@ -96,12 +109,16 @@ export async function applyRequest(
   return changed
 }
 
-/** For the repeat of a request, and for one whose notes or jobs are not as it has read them. Null: its changes are to be made. */
+/**
+ * Returns the response for a repeated request, or for one whose `ifNotes` or `ifJobs` condition fails.
+ * Returns null if the changes must be applied.
+ */
 function responseWithoutChanges(
   transaction: Transaction,
   { client, ifNotes = [], ifJobs = [] }: ChangesBody,
 ): Changed | null {
-  // The row has the number of the client's last request, so only a repeat reads the response to that.
+  // The in-memory row has the number of the client's last request, so the stored response is read only for a
+  // repeat.
   const row = client && transaction.store.rowOf('client', client.id)
   const last =
     row && requestOf(row.turn) >= client.request ? transaction.valueAt<StoredRequest>(row) : undefined
@@ -115,7 +132,10 @@ function responseWithoutChanges(
   return null
 }
 
-/** Makes as many changes as fit, and leaves a flow that has to be judged again to the next request. Null: not even the first fits. */
+/**
+ * Applies as many changes as fit into the transaction. It stops at a flow whose capacity must be checked
+ * again, and leaves that to the next request. Returns null if not even the first change fits.
+ */
 async function applyEach(
   transaction: OpenTransaction,
   request: ChangeRequest,
@@ -133,7 +153,7 @@ async function applyEach(
   return results
 }
 
-/** Makes all changes or none. Null: they do not fit. */
+/** Applies all changes or none. Returns null if they do not fit into the transaction. */
 async function applyWhole(
   transaction: OpenTransaction,
   request: ChangeRequest,
@@ -153,7 +173,7 @@ async function applyWhole(
   return transaction.keepIfItFits(savepoint) ? results : null
 }
 
-/** Makes the change that follows these results. */
+/** Applies the first change that has no entry in `results` yet. */
 function applyNext(
   transaction: OpenTransaction,
   { body: { changes }, faults, staged, capacity }: ChangeRequest,
@@ -176,7 +196,8 @@ function applyNext(
 
   const since = transaction.effects.length
   return after(refused === undefined ? apply(transaction, change, own) : { error: refused }, result => {
-    // It is stored with the result, so that a repeat of the request waits too. The end of an attempt is whole once it is committed.
+    // What the change waits for is stored with its result, so that a repeat of the request waits too. Ending
+    // an attempt waits for nothing but its own commit.
     const awaited = change.end === undefined ? awaitedSince(transaction.effects, since) : null
     if (awaited !== null) {
       result.pending = { awaited: { ...awaited, removes: isRemoval(change) }, count: 1 }

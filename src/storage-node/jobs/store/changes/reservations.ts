@@ -1,4 +1,4 @@
-// The id of a unique job stays reserved after its status is gone, so a note holds it.
+// The id of a unique job stays reserved after the job is deleted, so the reservation is stored as a note.
 
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
@@ -7,8 +7,9 @@ import type { Status } from '../../rules/status.ts'
 import type { OpenTransaction, StoredNote, Transaction } from '../transaction.ts'
 
 /**
- * Reserves the id of a job that gets a run, and returns its status. The time begins with the first run that is due. Until then
- * the note has no end and goes with the job, but it takes its room already: a job that becomes due cannot be refused.
+ * Reserves the id of a job that is queued for a run, and returns its new status. The reservation period
+ * starts when the job is first due. Until then the note has no expiry and is deleted with the job. It is
+ * stored that early to take up its capacity, because a job that becomes due cannot be refused.
  */
 export function reserve(transaction: Transaction, status: Status): Status {
   const { id, reservesMs, dueAt, addedAt, parent, runId } = status
@@ -28,7 +29,10 @@ export function reserve(transaction: Transaction, status: Status): Status {
     : { ...status, note: name }
 }
 
-/** Frees an id for a job that is not unique, or for none: of its reservation, and of a delayed record of the topic. */
+/**
+ * Deletes the reservation of an id, and cancels any delayed record of the topic with that id. This happens
+ * when a job that is not unique takes the id, and when the id is unscheduled.
+ */
 export function takeId(transaction: Transaction, id: string): void {
   freeId(transaction, id)
   transaction.cancelDelayedRecord(id)
@@ -39,29 +43,32 @@ export function freeId(transaction: Transaction, id: string): void {
   if (transaction.note(name) !== undefined) transaction.setNote(name, null)
 }
 
-/** The time of a delayed record's reservation begins when the record is due, so it moves with that. */
+/**
+ * The reservation period of a delayed record starts when the record is due, so it moves with the due time.
+ */
 export function moveReservation(transaction: Transaction, id: string, byMs: number): void {
   const note = transaction.note(reservationOf(id))
   if (note?.expiresAt != null) transaction.setNote(note.name, { ...note, expiresAt: note.expiresAt + byMs })
 }
 
 /**
- * Frees the next reservations whose time has begun. `from` is a time of expiry and no rank, since other rows of the list come and go
- * between two requests.
+ * Frees the next page of reservations whose period has started. The cursor `from` is an expiry time and not a
+ * position in the list, because other rows are added and deleted between two requests.
  */
 export async function freeIds(
   transaction: OpenTransaction,
   { before, from = 0 }: ChangeOf<'freeIds'>,
 ): Promise<ChangeResult> {
   const { store } = transaction
-  const first = store.table.countUpTo('notes', from - 1)
-  // All rows of one time are looked at together, or those that stay could fill each page.
-  const last = Math.max(first + STATUS_LIMITS.page, store.table.countUpTo('notes', from))
-  const end = store.table.countUpTo('notes', Number.MAX_SAFE_INTEGER)
-  const rows = store.table.slice('notes', first, Math.min(last + 1, end))
+  const pageStart = store.table.countUpTo('notes', from - 1)
+  // A page includes all rows that expire at `from`. Otherwise the rows that are not freed could fill every
+  // page, and the cursor would never advance.
+  const pageEnd = Math.max(pageStart + STATUS_LIMITS.page, store.table.countUpTo('notes', from))
+  const expiringEnd = store.table.countUpTo('notes', Number.MAX_SAFE_INTEGER)
+  const rows = store.table.slice('notes', pageStart, Math.min(pageEnd + 1, expiringEnd))
   for (const [i, row] of rows.entries()) {
-    if (first + i === last || (!transaction.isEmpty && transaction.isHalfFull))
-      return { count: end - first - i, passed: Math.ceil(row.sortKey) }
+    if (pageStart + i === pageEnd || (!transaction.isEmpty && transaction.isHalfFull))
+      return { count: expiringEnd - pageStart - i, passed: Math.ceil(row.sortKey) }
     const note = await store.valueAt<StoredNote>(row)
     if (note?.addedAt !== undefined && note.addedAt <= before) transaction.setNote(note.name, null)
   }

@@ -1,4 +1,5 @@
-// A large result has a record of its own. The status and the event of its job name that, so it is written once.
+// A large result is stored in a separate record. The job's status and its event both refer to that record, so
+// the result is written only once.
 
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { rowNameOf, rowRecord } from '../../log/job-keys.ts'
@@ -8,12 +9,14 @@ import type { Step } from '../../rules/step.ts'
 import type { Store } from '../store.ts'
 import { EVENTS_MS, type NewEvent, type Transaction } from '../transaction.ts'
 
-/** A shorter one costs less in the status and the event than another record would. */
+/**
+ * A result up to this length costs less inline, in both the status and the event, than in a separate record.
+ */
 const INLINE_LENGTH_MAX = 1_024
 
 type Stored = { readonly status: Status; readonly events: readonly NewEvent[] }
 
-/** Returns the status and the events of a step as they are to be stored. */
+/** Returns the status and the events of a state transition in the form in which they are stored. */
 export function withResultApart(transaction: Transaction, step: Step): Stored {
   const { status, events, isKept } = step
   if (isKept && status.resultAt !== undefined && status.list !== 'completed') {
@@ -42,7 +45,7 @@ export function dropResult(transaction: Transaction, status: Status): void {
   if (status.resultAt !== undefined) transaction.deletePart('result', partsIdOf(status))
 }
 
-/** Undefined: its job has been removed or retried, and compaction has taken the record. */
+/** Resolves with undefined if the job was removed or retried, and compaction has since deleted the record. */
 export async function resultIn(store: Store, offset: number): Promise<string | undefined> {
   return (await store.recordAt(offset))?.value?.toString()
 }

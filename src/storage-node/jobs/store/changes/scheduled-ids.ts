@@ -1,4 +1,4 @@
-// What any sender may do to a job that waits for its first run: replace it, cancel it, or move it.
+// Any sender may replace, cancel or reschedule a job that is waiting for its first run.
 
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { NEXT_RUN } from 'dmq-wire/rest/status-limits'
@@ -8,7 +8,7 @@ import { unlessNotReady } from '../../log/not-ready.ts'
 import { isDelayedParent } from '../../rules/parent-steps.ts'
 import { isScheduled, type Status } from '../../rules/status.ts'
 import type { Row } from '../../rules/table/status-table.ts'
-import { hasNamesakes, successorOf } from '../find-job.ts'
+import { hasJobsWithSameId, successorOf } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 import { remove } from './changes.ts'
@@ -17,7 +17,10 @@ import { carryOut, dueAtOf } from './steps.ts'
 
 type MoveResult = (typeof MOVE_RESULTS)[number]
 
-/** Removes the scheduled job with an id, or the successor of that id, or a delayed record. It frees the id. */
+/**
+ * Removes the scheduled job with this id, or the successor that is waiting to take the id, or a delayed
+ * record. It also frees the reservation of the id.
+ */
 export function unschedule(transaction: Transaction, id: string): ChangeResult {
   const holder = transaction.status(id)
   const job = successorOf(transaction, holder) ?? holder
@@ -28,9 +31,10 @@ export function unschedule(transaction: Transaction, id: string): ChangeResult {
 }
 
 /**
- * To be called when delayed records or tombstones with these ids were appended at `offset`. It frees the ids, and removes those of their
- * jobs that wait for their first run. What was written later stays, so a batch that is sent again does no harm.
- * Resolves with whether all that is committed. Null: there is nothing to do.
+ * Call this after delayed records or tombstones with these ids were appended at `offset`. It frees the ids,
+ * and removes the jobs with these ids that are waiting for their first run. Anything written after `offset`
+ * is kept, so a batch that is sent again does no harm.
+ * Resolves with true if all of that is committed. Returns null if there is nothing to do.
  */
 export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): Promise<boolean> | null {
   const isOlder = (row: Row | undefined): row is Row => row !== undefined && row.offset < offset
@@ -39,7 +43,7 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
     return isOlder(row) && row.list === 'delayed'
   }
   const isReserved = (id: string): boolean => isOlder(store.rowOf('note', reservationOf(id)))
-  const held = [...ids].filter(id => isDelayed(id) || isReserved(id) || hasNamesakes(store, id))
+  const held = [...ids].filter(id => isDelayed(id) || isReserved(id) || hasJobsWithSameId(store, id))
   if (held.length === 0) return null
   const writing = store.committed(() =>
     store.writeEach(held, (transaction, id) => {
@@ -57,7 +61,10 @@ export function giveUpIds(store: Store, ids: Iterable<string>, offset: number): 
   )
 }
 
-/** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
+/**
+ * Changes the due time of a job that is waiting for its first run. `version` is an end offset of the queue
+ * log, and the job is only moved if it has not changed since then. A version of -1 skips that check.
+ */
 export function reschedule(store: Store, id: string, dueAt: number, version: number): Promise<MoveResult> {
   const moving = store.committed(() =>
     store.write((transaction): MoveResult => {
@@ -79,7 +86,10 @@ export function reschedule(store: Store, id: string, dueAt: number, version: num
   return unlessNotReady(moving, 'unknown')
 }
 
-/** Any sender may cancel or move a scheduled job. A job scheduler of BullMQ would end with its next one, and that needs more rights. */
+/**
+ * Returns true if any sender may cancel or move this job. The next job of a BullMQ job scheduler needs more
+ * permissions, because removing it would end the scheduler.
+ */
 function isOfSenders(status: Status): boolean {
   return isScheduled(status) && !status.fields?.[NEXT_RUN]
 }

@@ -1,8 +1,8 @@
-// The steps that all ways of changing a job share.
+// These helpers are shared by all the ways of changing a job.
 
 import { DELAY_MS_MAX, tooFarAhead } from 'dmq-wire/base/due-time'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
-import { deduplicationIdIn, successorNoteName } from 'dmq-wire/rest/bullmq-deduplication'
+import { parseDeduplicationId, successorNoteName } from 'dmq-wire/rest/bullmq-deduplication'
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { Content } from 'dmq-wire/rest/record-schemas'
@@ -43,7 +43,10 @@ export function unknownJob(id: string): ChangeResult {
   )
 }
 
-/** The key, value and headers of a job as its record has them. The key of that record is made of its id. */
+/**
+ * Returns the key, value and headers of a job as they are stored in its data record. The job's key goes into
+ * a header, because the key of that record is derived from the job's id.
+ */
 export function dataOfJob({
   key = null,
   value,
@@ -57,7 +60,7 @@ export function dataOfJob({
   }
 }
 
-/** The reverse of {@link dataOfJob}. `data` null: it was deleted. */
+/** This is the reverse of {@link dataOfJob}. `data` is null if the record was deleted. */
 export function jobIn(data: KeyAndValue | null): Required<KeyAndValue> {
   return {
     key: data && headerIn(data, SCHEDULE_HEADERS.key),
@@ -66,7 +69,7 @@ export function jobIn(data: KeyAndValue | null): Required<KeyAndValue> {
   }
 }
 
-/** Undefined: it is due now. */
+/** Returns the due time, or undefined if the job is due now. */
 export function dueAtOf(
   { now }: Transaction,
   { delayMs = 0, deliverAt = now + delayMs }: { delayMs?: number; deliverAt?: number },
@@ -76,7 +79,10 @@ export function dueAtOf(
 
 const CLOCKS_DIFFER_MS = 2_000
 
-/** Clock skew under 2 s is taken for network delay. To correct it would change the order of jobs that are due at one time. */
+/**
+ * Converts `deliverAt` from the sender's clock to the cluster's. A skew under 2 s is taken for network delay,
+ * because correcting it would change the order of jobs that are due at the same time.
+ */
 export function byClusterClock(
   { now }: Pick<Transaction, 'now'>,
   job: Pick<ChangeOf<'add'>, 'delayMs' | 'deliverAt' | 'sentAt'>,
@@ -97,7 +103,9 @@ export function timeError(
   return refusal('INVALID_REQUEST', tooFarAhead(deliverAt!))
 }
 
-/** Takes one step in the life of a job, and stores all that follows from it. Returns its next status. */
+/**
+ * Applies one state transition to a job, and stores everything that follows from it. Returns the new status.
+ */
 export function carryOut(transaction: Transaction, before: Status, command: Command): Status {
   const step = advance(before, command, transaction.nextMoment())
   const { status: next, events } = withResultApart(transaction, step)
@@ -139,7 +147,10 @@ export function carryOut(transaction: Transaction, before: Status, command: Comm
   return status
 }
 
-/** Who waits for a job that is not kept has only the event of its end, and the next job with its id may end at once. */
+/**
+ * Identifies the run in the event of a job's end. A client that waits for a job that is not retained has only
+ * this event, and the next job with the same id may finish right afterwards.
+ */
 function runOf(status: Status): Pick<NewEvent, 'run' | 'runId'> {
   const { addedAt, serial, runId } = status
   return runId === undefined && serial !== undefined
@@ -147,7 +158,10 @@ function runOf(status: Status): Pick<NewEvent, 'run' | 'runId'> {
     : { runId: runIdOfJob(status) }
 }
 
-/** A late worker may end an attempt whose lock has expired. */
+/**
+ * Records how an attempt has ended. The job need not be active, because a late worker may end an attempt
+ * whose lock has expired.
+ */
 function noteDirectEnd(transaction: Transaction, before: Status, command: Command, after: Status): void {
   const hasDied = after.list === 'failed' && before.list !== 'failed'
   const outcome = directOutcomeOf(before, command, after)
@@ -216,14 +230,17 @@ function dropNoteOf(transaction: Transaction, { id, note: name }: Status): boole
   return isOwn
 }
 
-/** Only the end of a job adds the one that waits behind it. After a removal it would run behind a newer job. */
+/**
+ * Deletes the job that BullMQ's deduplication has kept to run after a removed job. Such a job is only added
+ * when its predecessor finishes, so after a removal it would run behind a newer job.
+ */
 function dropSuccessor(transaction: Transaction, key: string): void {
-  const id = deduplicationIdIn(key)
+  const id = parseDeduplicationId(key)
   const name = id === null ? null : successorNoteName(id)
   if (name !== null && transaction.note(name) !== undefined) transaction.setNote(name, null)
 }
 
-/** Returns the status with these fields too, or their refusal. */
+/** Returns the status with these fields merged in, or an error if the fields become too large. */
 export function withFields(
   status: Status,
   given: Readonly<Record<string, string>> | undefined,

@@ -1,4 +1,5 @@
-// What a child reports to its parent. The report is stored in the commit of its cause.
+// Reports the state of a child to its parent. A report is stored in the same commit as the change that causes
+// it.
 
 import { tooLargeFor } from 'dmq-wire/rest/status-limits'
 import type { Parent } from '../../rules/family.ts'
@@ -9,12 +10,14 @@ import { isFinished } from '../../rules/status.ts'
 import type { Transaction } from '../transaction.ts'
 import { report } from './flow-rows.ts'
 
-/** True if the link to this job is open. */
+/** Returns true if the parent is still waiting for this job, that is, if its link is open. */
 export function isAwaited(status: Status): boolean {
   return !isFinished(status) || (status.list === 'failed' && status.parent?.awaitsRetry === true)
 }
 
-/** `result`: of a job that has completed. */
+/**
+ * Reports that a child has completed, has failed or is retried. `result` is used only if it has completed.
+ */
 export function reportState(
   transaction: Transaction,
   status: Status,
@@ -40,7 +43,10 @@ export function reportDeletion(transaction: Transaction, status: Status, why: De
   })
 }
 
-/** Returns why a child's result cannot be stored; null: it can. It is written with its job and with its report, and later with its link. */
+/**
+ * Returns the reason why a child's result cannot be stored, or null if it can. The result is written twice in
+ * the child's queue, with the job and with its report, and later with the link in the parent's queue.
+ */
 export function childResultError(
   { store }: Transaction,
   { queue, resultBytesMax }: Parent,

@@ -1,5 +1,5 @@
-// The events that a job has published are rows of their own, from the commit of its completion until they are in their topic. So no removal
-// of the job takes them along.
+// Each event that a job has published is a row of its own, from the commit that completes the job until the
+// event has been written to its topic. So removing the job does not lose its events.
 
 import type { CheckedEvent } from 'dmq-wire/rest/durable-schemas'
 import { bytesOf } from 'dmq-wire/rest/record-line'
@@ -10,7 +10,7 @@ import { turnOf } from '../../rules/table/turn.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 
-/** The rows are sorted by this, and then by their order. */
+/** Outbox rows are sorted by this hash, and then by the order in which they were published. */
 function hashOfTopic(topic: string): number {
   return hashOf('outboxBatches', topic)[0]
 }
@@ -19,7 +19,7 @@ export function countEventsFor(table: StatusTable, topicHash: number): number {
   return table.countUpTo('outbox', topicHash) - table.countUpTo('outbox', topicHash - 1)
 }
 
-/** Returns the oldest. */
+/** Returns the rows of up to `max` events for a topic, oldest first. */
 export function eventRowsFor(table: StatusTable, topicHash: number, max: number): Row[] {
   const first = table.countUpTo('outbox', topicHash - 1)
   return table.slice('outbox', first, first + Math.min(max, countEventsFor(table, topicHash)))
@@ -32,12 +32,15 @@ export function topicHashesIn(table: StatusTable): number[] {
   return hashes
 }
 
-/** False: further events need no capacity. Jobs must be able to complete on a full node, or it would never get room again. */
+/**
+ * While this returns false, new events are stored without a capacity check. Jobs must be able to complete on
+ * a full node, or the node would never regain capacity.
+ */
 export function isBackedUp({ table, spareRows }: Store): boolean {
   return table.count('outbox') > spareRows
 }
 
-/** Returns why these events cannot be stored now; null: they can. */
+/** Returns why these events cannot be stored now, or null if they can. */
 export function outboxFault({ store, newRows }: Transaction, events: readonly CheckedEvent[]): string | null {
   if (!isBackedUp(store) || store.capacity() >= newRows + events.length) return null
   const full = events.find(({ topic }) => countEventsFor(store.table, hashOfTopic(topic)) > store.spareRows)

@@ -1,14 +1,16 @@
-// The rows of the signals that no job has taken yet, and their expiry.
+// A mailbox is a row that stores signals which no job has received yet. This module writes and expires them.
 
 import { type Addressee, existsSince, type Mailbox, nextLookAt, withoutExpired } from '../../rules/mailbox.ts'
 import type { Status } from '../../rules/status.ts'
 import type { List } from '../../rules/table/status-table.ts'
-import { hasNamesakes, jobOfRun } from '../find-job.ts'
+import { hasJobsWithSameId, jobOfRun } from '../find-job.ts'
 import type { Store } from '../store.ts'
 import type { Transaction } from '../transaction.ts'
 
 const AT_ONCE = 2_000
-/** A key with more jobs keeps its signals, so that a look reads little. */
+/**
+ * A key with more jobs than this keeps its signals, so that the check for expiry reads only a few records.
+ */
 const JOBS_READ = 50
 const ALWAYS = Number.NEGATIVE_INFINITY
 const NEVER = Number.POSITIVE_INFINITY
@@ -34,10 +36,10 @@ export function putMailbox(transaction: Transaction, box: Mailbox): void {
   })
 }
 
-/** Deletes the signals that no job can take any more. Resolves with whether more may be due. */
+/** Deletes the signals that no job can receive any more. Resolves with true if more may be due. */
 export async function expireSignals(store: Store): Promise<boolean> {
-  const { table, schedule } = store
-  const rows = table.slice('mailboxes', 0, Math.min(AT_ONCE, table.countUpTo('mailboxes', schedule.now)))
+  const { table, queueLog } = store
+  const rows = table.slice('mailboxes', 0, Math.min(AT_ONCE, table.countUpTo('mailboxes', queueLog.now)))
   const oldest = await oldestJobsOf(
     store,
     rows.flatMap(({ keyHash }) => keyHash || []),
@@ -53,7 +55,9 @@ export async function expireSignals(store: Store): Promise<boolean> {
   return rows.length === AT_ONCE
 }
 
-/** Resolves with since when the oldest job of each key exists. A key for which that is not known is left out. */
+/**
+ * Resolves with the creation time of the oldest job of each key. A key is left out if that time is not known.
+ */
 async function oldestJobsOf(store: Store, keys: readonly number[]): Promise<Map<number, number>> {
   const offsetsOf = new Map(keys.map(keyHash => [keyHash, [] as number[]]))
   for (const list of LIVE)
@@ -76,7 +80,7 @@ async function oldestJobsOf(store: Store, keys: readonly number[]): Promise<Map<
 }
 
 function hasLiveJob(transaction: Transaction, to: Exclude<Addressee, { keyHash: number }>): boolean {
-  if ('id' in to && hasNamesakes(transaction.store, to.id)) return true
+  if ('id' in to && hasJobsWithSameId(transaction.store, to.id)) return true
   const job = 'id' in to ? transaction.status(to.id) : jobOfRun(transaction, to.runId)
   return job !== undefined && job.list !== 'completed'
 }

@@ -1,4 +1,5 @@
-// A signal and the wait for it meet in whichever order they come: each looks for the other in the transaction that stores it.
+// A signal may arrive before or after a job starts to wait for it. So the transaction that stores either one
+// looks for the other.
 
 import { SIGNAL_KEEP_MS } from 'dmq-wire/base/durable-limits'
 import type { ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
@@ -7,7 +8,7 @@ import { givenIdOf, runIdOfJob } from '../../rules/names.ts'
 import { isFinished, isScheduled, type Status } from '../../rules/status.ts'
 import type { CapacityCheck } from '../capacity.ts'
 import { carryOut, keyHashOf, refusal, wrongState } from '../changes/steps.ts'
-import { jobOfRun, NAMESAKES_READ, namesakesOf } from '../find-job.ts'
+import { jobOfRun, jobsWithSameId, SAME_ID_JOBS_READ } from '../find-job.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
 import { mailboxOf, putMailbox } from './mailboxes.ts'
 import { firstWaiterOf } from './waiters.ts'
@@ -23,7 +24,7 @@ export async function signal(
   const id = given.id?.toWellFormed()
   if ([id, runId, key].filter(one => one != null).length !== 1)
     return refusal('INVALID_REQUEST', 'give the signal one of id, runId and key')
-  const namesakes = id === undefined ? [] : await namesakesOf(open.store, id, NAMESAKES_READ)
+  const namesakes = id === undefined ? [] : await jobsWithSameId(open.store, id, SAME_ID_JOBS_READ)
   return open.run(transaction => {
     if (key != null) {
       const keyHash = keyHashOf(key)!
@@ -31,7 +32,8 @@ export async function signal(
     }
     const job = id === undefined ? jobOfRun(transaction, runId!) : meantAmong(transaction, [id, ...namesakes])
     if (job?.list === 'completed') return wrongState(job, 'WRONG_JOB_STATE', 'and takes no signal')
-    // A send with its id may still replace a job that has never run, and has another run id then.
+    // Address the signal by id, because a send may still replace a job that has never run, and the
+    // replacement has another run id.
     if (id !== undefined && job !== undefined && isScheduled(job))
       return send(transaction, { id }, job, given, takeRows)
     if (job !== undefined) return send(transaction, { runId: runIdOfJob(job) }, job, given, takeRows)
@@ -43,13 +45,16 @@ export async function signal(
   })
 }
 
-/** An id means an unfinished job, or else the newest. */
+/** Of several jobs with the same id, a signal goes to an unfinished one, or otherwise to the newest. */
 function meantAmong(transaction: Transaction, rows: readonly string[]): Status | undefined {
   const all = rows.flatMap(id => transaction.status(id) ?? [])
   return all.find(job => !isFinished(job)) ?? all[0]
 }
 
-/** `job`: the one that is meant, if that is known. */
+/**
+ * Delivers the signal if `job` is waiting for it, and otherwise stores it in a mailbox. `job` is the
+ * recipient, or undefined if none is known yet.
+ */
 function send(
   transaction: Transaction,
   to: Addressee,
@@ -67,7 +72,7 @@ function send(
     turn: transaction.count('lastTurn'),
   })
   if (typeof box === 'string') return refusal('MESSAGE_TOO_LARGE', box)
-  // A signal for a job that exists may be all that lets a full queue move again.
+  // A signal for an existing job needs no capacity, because it may be the only way to unblock a full queue.
   const refused = takeRows(Number(job === undefined && before.signals.length === 0))
   if (refused !== null) return refused
   if (isAwaited) carryOut(transaction, job, { type: 'signal', value })
@@ -75,7 +80,10 @@ function send(
   return { ...(job && { id: givenIdOf(job) }), isDelivered: isAwaited }
 }
 
-/** For a job that has just begun to wait. Returns it as it is afterwards. */
+/**
+ * Delivers a stored signal, if there is one, to a job that has just started to wait. Returns the job's status
+ * after that.
+ */
 export function takeKeptSignal(transaction: Transaction, job: Status): Status {
   const { keyHash } = job
   const name = job.wait?.signal

@@ -1,4 +1,5 @@
-// Each step of a job is a record that names the one before it. So to store one costs its own size, and takes no memory.
+// Each step of a job is a record that holds the offset of the previous step. So storing a step writes only
+// that step, and takes no memory.
 
 import { limitFault } from 'dmq-wire/base/durable-limits'
 import type { JobStep } from 'dmq-wire/rest/durable-schemas'
@@ -16,12 +17,12 @@ function recordNameOf(job: Status, number: number): string {
   return `${number} ${partsIdOf(job)}`
 }
 
-/** Returns why a job cannot have another step with this result; null: it can. */
+/** Returns why a job cannot have another step with this result, or null if it can. */
 export function stepFault({ steps = NO_STEPS }: Status, result = ''): string | null {
   return limitFault('steps', steps, Buffer.byteLength(result))
 }
 
-/** The caller stores the job that it returns. */
+/** Stores a step, and returns the job's new status, which the caller must store. */
 export function withStep<Job extends Status>(
   transaction: Transaction,
   job: Job,
@@ -48,12 +49,14 @@ export function withoutSteps<Job extends Status>(transaction: Transaction, job: 
   return job.steps === undefined ? job : { ...job, steps: undefined }
 }
 
-/** False: the open transaction has stored a step, which can be read only when that is appended. */
+/**
+ * Returns false if the open transaction has stored a step, which cannot be read until its batch is appended.
+ */
 export function hasReadableSteps({ steps }: Status): boolean {
   return (steps?.lastAt ?? 0) >= 0
 }
 
-/** Resolves with the oldest first. */
+/** Resolves with the steps of a job, oldest first. */
 export async function stepsOf(store: Store, job: Status | undefined): Promise<JobStep[]> {
   const { count, lastAt } = job?.steps ?? NO_STEPS
   const steps: JobStep[] = []

@@ -1,4 +1,5 @@
-// A signal for a key has to find the first job of that key which waits for it. So each such job has a small row, sorted by both.
+// A signal that is sent to a key has to find the first job of that key which waits for it. So each waiting
+// job with a key has a small index row, sorted by a hash of the key and the signal's name.
 
 import { hashOf } from '../../log/job-keys.ts'
 import { partsIdOf } from '../../rules/names.ts'
@@ -14,7 +15,9 @@ export function isWaiter({ keyHash, wait }: Status): boolean {
   return keyHash !== undefined && wait?.signal !== undefined
 }
 
-/** To be called for each step in the life of a job. `after` null: it is deleted. */
+/**
+ * Call this for each change of a job's state, to update its index row. `after` is null if the job is deleted.
+ */
 export function followWait(transaction: Transaction, before: Status, after: Status | null): void {
   if (before.wait === after?.wait) return
   if (isWaiter(before)) transaction.deleteRow('waiter', partsIdOf(before))
@@ -28,7 +31,10 @@ export function followWait(transaction: Transaction, before: Status, after: Stat
   transaction.setRow('waiter', partsIdOf(after), { id } satisfies Alias, placing)
 }
 
-/** Returns the job that has waited longest. It reads a list of the table, so no wait may have begun in this transaction. */
+/**
+ * Returns the job that has waited longest. It reads a list of the table, which does not show this
+ * transaction's changes, so no job may have started to wait in this transaction.
+ */
 export function firstWaiterOf(transaction: Transaction, keyHash: number, signal: string): Status | undefined {
   const { table } = transaction.store
   const sortKey = sortKeyOf(keyHash, signal)

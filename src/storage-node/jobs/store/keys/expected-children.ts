@@ -1,26 +1,38 @@
-// A flow is accepted with its root, and its children are added later. Until then they count towards the limits of their keys here.
+// A flow is accepted when its root is stored, and its children are added later. This module counts the
+// children that have not been added yet, so that they already count towards the job limits of their keys.
 
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import type { Content } from 'dmq-wire/rest/record-schemas'
 import { hashOf } from '../../log/job-keys.ts'
 import { jobsMaxOf } from '../../rules/keys/lane.ts'
-import { isLive, isUnborn } from '../../rules/table/link-rows.ts'
+import { isLive, isPendingChild } from '../../rules/table/link-rows.ts'
 import type { StoredLink } from '../changes/flow-rows.ts'
 import { jobsOf, linkName, queueHashOf, reportName } from '../changes/flow-rows.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import type { Store } from '../store.ts'
 import type { Transaction, Written } from '../transaction.ts'
 
-/** The leader that has asked for room may fail before it stores its flow, or gives the room back. */
+/**
+ * A reservation expires after this time, because the leader that requested it may fail before it stores its
+ * flow or releases the capacity.
+ */
 export const HELD_MS = 30_000
 
-/** `link`: the first half of the row id of the link that has the job. Once that link is settled or gone, the job will not come. */
+/**
+ * `link` is the first half of the row id of the link that contains the child. Once that link is settled or
+ * deleted, the child will never be added.
+ */
 export type ExpectedChild = { readonly id: string; readonly keyHash: number; readonly link: number }
-/** Its link is in another queue. `holds`: how many tickets hold its room, since a flow may be sent twice. */
-type HeldChild = { readonly id: string; readonly keyHash: number; holds: number }
-type Hold = { readonly children: readonly HeldChild[]; readonly until: number }
+/**
+ * A child whose link is in another queue. `holds` counts the tickets that reserve capacity for it. There can
+ * be several, because a flow may be sent twice.
+ */
+type ReservedChild = { readonly id: string; readonly keyHash: number; holds: number }
+type Hold = { readonly children: readonly ReservedChild[]; readonly until: number }
 
-/** Returns the key of each descendant of a job with this key. */
+/**
+ * Returns the key of each descendant of a job with this key. A descendant without one inherits its parent's.
+ */
 export function keysBelow(
   key: Content | undefined,
   descendants: readonly Descendant[],
@@ -30,16 +42,19 @@ export function keysBelow(
   return keys
 }
 
-/** The jobs of a queue that links have yet to add, if their keys have a limit. Nothing is stored: a new leader reads its own links. */
+/**
+ * Tracks the children that have not been added to this queue yet, if their keys have a job limit. This state
+ * is only in memory, and a new leader rebuilds it from the links in its own queue log.
+ */
 export class ExpectedChildren {
   readonly #store: Store
-  readonly #byId = new Map<string, ExpectedChild | HeldChild>()
+  readonly #byId = new Map<string, ExpectedChild | ReservedChild>()
   readonly #counts = new Map<number, number>()
-  /** By their tickets, the oldest first. */
+  /** Holds the reservations by ticket, oldest first. */
   readonly #held = new Map<string, Hold>()
   #isLoaded = false
   #loading: Promise<void> | null = null
-  /** The end of the log at the last {@link dropSettled}. */
+  /** The log end offset at the time of the last {@link dropSettled}. */
   #checkedAt = -1
 
   constructor(store: Store) {
@@ -59,7 +74,7 @@ export class ExpectedChildren {
     return rules.jobsPerKey > 0 || table.count('keySettings') > 0
   }
 
-  /** To be called for a job that is added with descendants. */
+  /** Call this when a job is added with descendants. */
   expect(
     transaction: Transaction,
     key: Content | undefined,
@@ -85,7 +100,7 @@ export class ExpectedChildren {
     return max === 0 ? null : { id: id.toWellFormed(), keyHash, link }
   }
 
-  hold(ticket: string, all: readonly Omit<HeldChild, 'holds'>[]): void {
+  hold(ticket: string, all: readonly Omit<ReservedChild, 'holds'>[]): void {
     if (all.length === 0 || this.#held.has(ticket)) return
     const children = all.flatMap(({ id, keyHash }) => {
       if (!this.#byId.has(id)) this.#add({ id, keyHash, holds: 0 })
@@ -96,17 +111,20 @@ export class ExpectedChildren {
     this.#keep(ticket, children)
   }
 
-  #keep(ticket: string, children: readonly HeldChild[]): void {
+  #keep(ticket: string, children: readonly ReservedChild[]): void {
     this.#held.set(ticket, { children, until: this.#store.broker.expiryClock.monotonic() + HELD_MS })
   }
 
-  /** A leader that has waited for its answer in vain gives back room that may not be held yet. Then it never is. */
+  /**
+   * Releases a reservation. A leader whose request timed out may release one that has not been made yet. The
+   * ticket is then remembered, so that the late request reserves nothing.
+   */
   giveBack(ticket: string): void {
     if (this.#held.has(ticket)) this.#release(ticket)
     else if (this.hasLimits) this.#keep(ticket, [])
   }
 
-  /** For a child that is refused, with its descendants. None of them will come. */
+  /** Drops the reservations of a rejected child and its descendants, because none of them will be added. */
   dropHeld(all: readonly Descendant[]): void {
     for (const { queue, id } of all) {
       const child = queue === this.#store.queue ? this.#byId.get(id.toWellFormed()) : undefined
@@ -134,12 +152,14 @@ export class ExpectedChildren {
       for (const [id, status] of statuses) if (status?.parent !== undefined) this.#delete(id)
   }
 
-  /** Forgets the jobs that will not come: they were refused or cancelled, or a job above them was. */
+  /**
+   * Forgets the children that will never be added, because they or an ancestor were rejected or cancelled.
+   */
   dropSettled(): void {
-    const { table, schedule } = this.#store
+    const { table, queueLog } = this.#store
     this.dropLapsed()
-    if (this.#checkedAt === schedule.held.end) return
-    this.#checkedAt = schedule.held.end
+    if (this.#checkedAt === queueLog.hosted.end) return
+    this.#checkedAt = queueLog.hosted.end
     for (const child of this.#byId.values()) {
       if ('holds' in child) continue
       const row = table.withHighHalf(child.link)
@@ -147,7 +167,7 @@ export class ExpectedChildren {
     }
   }
 
-  #add(child: ExpectedChild | HeldChild): void {
+  #add(child: ExpectedChild | ReservedChild): void {
     this.#delete(child.id)
     this.#byId.set(child.id, child)
     this.#counts.set(child.keyHash, this.countOf(child.keyHash) + 1)
@@ -161,7 +181,10 @@ export class ExpectedChildren {
     else this.#counts.set(keyHash, this.countOf(keyHash) - 1)
   }
 
-  /** A send has to wait for this, since an earlier leader may have left children on their way. Null: it need not. */
+  /**
+   * Loads the expected children from the stored links. A send has to wait for this, because an earlier leader
+   * may have left children that are not added yet. Returns null if there is nothing to wait for.
+   */
   load(): Promise<void> | null {
     if (this.#isLoaded || !this.hasLimits) return null
     this.#loading ??= this.#readLinks().finally(() => {
@@ -190,12 +213,12 @@ export class ExpectedChildren {
     this.#isLoaded = true
   }
 
-  /** A child that has finished may be left only as its report. */
+  /** This also looks for a report, because that may be all that is left of a child that has finished. */
   #isOnItsWay({ id, token, family, index, isGone }: StoredLink): boolean {
     const store = this.#store
     return (
       !isGone &&
-      !isUnborn(store.table, family, index) &&
+      !isPendingChild(store.table, family, index) &&
       store.rowOf('status', id) === undefined &&
       store.rowOf('report', reportName({ id, parent: { queue: store.queue, token } })) === undefined
     )

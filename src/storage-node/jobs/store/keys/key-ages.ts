@@ -1,4 +1,4 @@
-// How long the jobs of a queue with keys have waited, and for what.
+// Works out how long the jobs of a queue with keys have been waiting, and what they are waiting for.
 
 import type { KeyCounts } from 'dmq-wire/rest/queue-view-schemas'
 import { firstOf } from '../../../../shared/base/heap.ts'
@@ -9,14 +9,17 @@ import type { Row, StatusTable } from '../../rules/table/status-table.ts'
 import { isOlder, MARKS, sequenceOf } from '../../rules/table/turn.ts'
 import type { Store } from '../store.ts'
 
-/** The oldest job is looked for in so many keys, and in each among so many priorities, the least urgent first. */
+/**
+ * The search for the oldest job covers at most this many keys, and this many priorities in each key, starting
+ * with the least urgent.
+ */
 const LOOKED_AT = { keys: 8, priorities: 20 }
 
 export async function ageOf(store: Store, row: Row | undefined): Promise<number> {
   const status = await store.statusAt(row)
   return status === undefined
     ? 0
-    : Math.max(0, Math.round(store.schedule.now - (status.availableAt ?? status.addedAt)))
+    : Math.max(0, Math.round(store.queueLog.now - (status.availableAt ?? status.addedAt)))
 }
 
 export function hasOlderJob(a: Pick<Lane, 'sequence'>, b: Pick<Lane, 'sequence'>): boolean {
@@ -25,7 +28,7 @@ export function hasOlderJob(a: Pick<Lane, 'sequence'>, b: Pick<Lane, 'sequence'>
 
 export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCounts> {
   const { table } = store
-  const { now } = store.schedule
+  const { now } = store.queueLog
   const { waiting, unblocked, held, behindBarrier } = lanes.sums
   const heldByDead = store.rules.deadHoldsKey ? table.countMarked('failed', MARKS.holdsKey) : 0
   let busy: Lane | undefined
@@ -37,7 +40,8 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
     if (lane.unblocked === lane.waiting) continue
     if (isHeld(lane.limitedBy)) {
       heldKeys += 1
-      // An import that goes on from hold to hold has old jobs, and is not forgotten.
+      // Measure from the key's last progress, not from the age of its jobs. An import that advances from one
+      // hold to the next has old jobs, but it has not been forgotten.
       if (lane.limitedBy === 'hold') heldSince = Math.min(heldSince, lane.wait!.movedAt)
       else if (lane.limitedBy === 'paused' && hasOlderJob(lane, paused ?? NEWEST)) paused = lane
       continue
@@ -64,7 +68,10 @@ export async function keyCountsOf(store: Store, lanes: KeyLanes): Promise<KeyCou
 
 const NEWEST = { sequence: Number.POSITIVE_INFINITY }
 
-/** Returns for how long a job has waited for a worker. The time for which a limit has held its key does not count. */
+/**
+ * Returns the longest time that a job has waited for a worker. Time during which a limit held back its key
+ * does not count.
+ */
 export async function oldestAvailableMsOf(
   store: Store,
   lanes: KeyLanes,
@@ -72,7 +79,7 @@ export async function oldestAvailableMsOf(
 ): Promise<number> {
   const own = oldest && lanes.get(oldest.keyHash!)
   if (oldest === undefined || own?.wait?.wasHeld === false) return ageOf(store, oldest)
-  const { now } = store.schedule
+  const { now } = store.queueLog
   const isOpen = ({ unblocked }: Lane): boolean => unblocked > 0
   const lostMsOf = ({ wait }: Lane): number => wait!.lostMsAt(now)
   const candidates = [
@@ -90,7 +97,11 @@ function oldestIn(table: StatusTable, { keyHash, waiting }: Lane): Row | undefin
   return oldestAmong(waiting, rank => table.ofKey(keyHash, rank)!, LOOKED_AT.priorities)
 }
 
-/** For rows in the order in which they run. It looks among so many priorities, the least urgent first. `oldest`: of other rows. */
+/**
+ * Returns the oldest of `count` rows, which must be in the order in which they will run. It searches at most
+ * `priorities` priorities, starting with the least urgent. `oldest` is the oldest row found so far in other
+ * lists, and is returned if none of these is older.
+ */
 export function oldestAmong(
   count: number,
   at: (rank: number) => Row,
@@ -100,7 +111,7 @@ export function oldestAmong(
   let found = oldest ?? (count > 0 ? at(0) : undefined)
   for (let end = count, looks = 0; end > 0 && looks < priorities; looks++) {
     const { sortKey } = at(end - 1)
-    // Jobs that go first have negative numbers, so the oldest stands next to zero.
+    // Jobs that were put at the front have negative sequence numbers, so the oldest job is next to zero.
     const zero = lowerBound(end, rank => at(rank).sortKey < sortKey || sequenceOf(at(rank).turn) < 0)
     for (const rank of [Math.max(0, zero - 1), Math.min(zero, end - 1)])
       if (isOlder(sequenceOf(at(rank).turn), sequenceOf(found!.turn))) found = at(rank)

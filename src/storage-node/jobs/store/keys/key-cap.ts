@@ -1,4 +1,5 @@
-// The limit for the unfinished jobs of one key. A child is judged with its flow, and never again: its parent would shut it out.
+// Enforces the limit on the unfinished jobs of one key. A child is checked together with its flow, and not
+// again when it is added, because by then its own parent could have used up the limit.
 
 import type { ChangeError, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
@@ -15,11 +16,14 @@ import { keysBelow } from './expected-children.ts'
 
 const KEY_SHOWN = 200
 
-/** The jobs of a flow that have one key in one queue. */
+/** A part is the group of a flow's jobs that have the same key and the same queue. */
 export type Part = { readonly queue: string; readonly key: Content; readonly ids: string[] }
 type OwnPart = Omit<Part, 'queue'>
 
-/** Returns why a job cannot be added with its descendants in this queue; null: it can. `replaced`: the job whose place it takes. */
+/**
+ * Returns why a job and its descendants in this queue cannot be added, or null if they can. `replaced` is the
+ * job that the new one replaces.
+ */
 export function sendError(
   transaction: Transaction,
   { id = '', key, descendants = [], fields }: ChangeOf<'add'>,
@@ -28,7 +32,7 @@ export function sendError(
   const { store } = transaction
   const { queue } = store
   if ((descendants.length === 0 && key == null) || store.keys.lanes === null) return null
-  // A job scheduler of BullMQ would end if its next run were refused.
+  // A BullMQ job scheduler would stop for good if its next run were rejected.
   if (fields?.[NEXT_RUN]) return null
   for (const part of partsOf(key, descendants, { queue, id })) {
     if (part.queue !== queue) continue
@@ -39,7 +43,10 @@ export function sendError(
   return null
 }
 
-/** The same for the children that a job gets later. Only their own number counts, or parents could fill their key and wait for ever. */
+/**
+ * Checks the children that are added to an existing job. Only their own number counts towards the limit.
+ * Otherwise parents could fill their key, and wait for ever for children that cannot be added.
+ */
 export function childrenCapError(
   { store }: Transaction,
   key: Content | undefined,
@@ -49,8 +56,10 @@ export function childrenCapError(
   return firstError(own, part => sizeError(store, part))
 }
 
-/** Judges the children of flows whose roots are in other queues, and holds the room of those that fit. */
-export async function holdCapacity(
+/**
+ * Checks the children of flows whose roots are in other queues, and reserves capacity for the flows that fit.
+ */
+export async function reserveCapacity(
   store: Store,
   { flows, givesBack }: KeyCapacityRequest,
 ): Promise<(ChangeError | null)[]> {
@@ -59,10 +68,10 @@ export async function holdCapacity(
   for (const ticket of givesBack) expected.giveBack(ticket)
   if (flows.length === 0 || !expected.hasLimits) return flows.map(() => null)
   await expected.load()
-  return store.write(transaction => flows.map(flow => holdCapacityOf(transaction, flow)?.error ?? null))
+  return store.write(transaction => flows.map(flow => reserveCapacityOf(transaction, flow)?.error ?? null))
 }
 
-function holdCapacityOf(
+function reserveCapacityOf(
   transaction: Transaction,
   { ticket, isSend, parts }: KeyCapacityRequest['flows'][number],
 ): ChangeResult | null {
@@ -71,7 +80,7 @@ function holdCapacityOf(
   const limited = parts.filter(({ key }) => maxFor(store, key) < Number.POSITIVE_INFINITY)
   const tooLarge = firstError(limited, part => sizeError(store, part))
   if (tooLarge !== null || !isSend) return tooLarge
-  // A flow may be sent twice, and its children may be here or on their way.
+  // A flow may be sent twice, so its children may already be stored or expected. Those must not count again.
   const absent = limited.map(({ key, ids }) => ({
     key,
     ids: ids.filter(id => !isUnfinished(store.rowOf('status', id))),
@@ -88,7 +97,7 @@ function holdCapacityOf(
   return null
 }
 
-/** `above`: the job above them counts too. */
+/** Groups descendants by queue and key. If `above` is given, that job, their ancestor, is included too. */
 export function partsOf(
   key: Content | undefined,
   descendants: readonly Descendant[],
@@ -137,7 +146,10 @@ function fullError(transaction: Transaction, key: Content, jobs: number, freed =
   )
 }
 
-/** Children on their way count too. What the transaction has done is looked at only if the count may be above `enough`. */
+/**
+ * Counts the unfinished jobs of a key, including children that have not been added yet. If a cheap upper
+ * bound is at most `enough`, it returns that bound without examining the transaction's changes.
+ */
 function unfinishedOf({ store, latest, effects }: Transaction, keyHash: number, enough: number): number {
   const { expected } = store.keys
   let count = store.keys.required.get(keyHash)?.unfinished ?? 0

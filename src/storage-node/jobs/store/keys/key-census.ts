@@ -1,4 +1,5 @@
-// What lanes do not keep of a key, since only those who watch a queue ask for it: its dead jobs, its last failure, and its name.
+// Finds the dead jobs, the last failure and the name of a key. The in-memory state of a key (its lane) does
+// not keep these, because only monitoring asks for them.
 
 import type { Content } from 'dmq-wire/rest/record-schemas'
 import { nextTurn } from '../../../../shared/io/in-steps.ts'
@@ -10,17 +11,26 @@ import { keyHashOf } from '../changes/steps.ts'
 import type { Store } from '../store.ts'
 import { keyIn, shortened } from './key-rows.ts'
 
-/** One request of a search reads for so long. The next goes on with the names that it has learnt. */
+/**
+ * One search request reads key names for at most this long. The names are cached, so the next request
+ * continues from there.
+ */
 const SEARCH_MS = 1_000
-/** A search looks at so many keys, and at so many characters of each. */
+/** A search examines at most this many keys, and this many characters of each key. */
 const SEARCHED = { keys: 200_000, length: 200 }
 
-/** `failed`: dead, and not cancelled. `lastFailureAt`: the offset of a status; -1: there is none. */
+/**
+ * `failed` counts the dead jobs that were not cancelled. `lastFailureAt` is the offset of the status of the
+ * job that failed last, or -1 if there is none.
+ */
 export type Counted = { dead: number; failed: number; completed: number; lastFailureAt: number }
 export type Census = ReadonlyMap<number, Counted>
 export const UNCOUNTED: Readonly<Counted> = { dead: 0, failed: 0, completed: 0, lastFailureAt: -1 }
 
-/** Goes through the rows of these lists, and reads no record. For `only` a few keys that is much faster. */
+/**
+ * Counts the rows of these lists by key, without reading any record. It is much faster if `only` limits it to
+ * a few keys.
+ */
 export function censusOf(
   table: StatusTable,
   lists: readonly ('retrying' | 'failed' | 'completed')[],
@@ -47,10 +57,15 @@ export async function statusIn(store: Store, offset: number): Promise<Status | u
   return value == null ? undefined : JSON.parse(value.toString())
 }
 
-/** A key, and the offset of some status that has it; -1: there is none. */
+/**
+ * A sample is a key and the offset of the status of one of its jobs. The offset is -1 if there is no such
+ * job.
+ */
 export type Sample = { readonly lane: Lane; at: number }
 
-/** Finds a job of each key at one moment, since workers move and finish them while their records are read. */
+/**
+ * Finds one job of each key synchronously, because workers move and finish jobs while records are being read.
+ */
 export function samplesOf(store: Store, census: Census, lanes: readonly Lane[]): Sample[] {
   const { table } = store.keys.required
   const missing = new Map<number, Sample>()
@@ -76,7 +91,7 @@ export async function nameOfKey(store: Store, { lane: { keyHash }, at }: Sample)
   return status === undefined ? null : shortened(keyIn(await store.dataAt(status.dataAt)))
 }
 
-/** Resolves with those of these keys that have a text in their names, in any case of letters. */
+/** Resolves with the keys whose names contain `text`, ignoring case. */
 export async function keysWith(
   store: Store,
   census: Census,
@@ -86,18 +101,18 @@ export async function keysWith(
   const { clock } = store.broker
   const names = store.keys.searchedNames()
   const unknown = all.filter(({ keyHash }) => !names.has(keyHash))
-  // Keys come and go, and the names of those that are gone must not take the room of new ones.
+  // Keys come and go, and the names of those that are gone must not take the space of new ones.
   if (names.size + unknown.length > SEARCHED.keys) {
     const present = new Set(all.map(({ keyHash }) => keyHash))
     for (const keyHash of names.keys()) if (!present.has(keyHash)) names.delete(keyHash)
   }
-  // In the order of the log, neighbours share the read of their batch.
+  // Read in log order, so that neighbouring records share one read of their batch.
   const unread = samplesOf(store, census, unknown).sort((a, b) => b.at - a.at)
   const end = clock.monotonic() + SEARCH_MS
   while (unread.length > 0 && clock.monotonic() < end && names.size < SEARCHED.keys) {
     const sample = unread.pop()!
     const name = await nameOfKey(store, sample)
-    // A name that cannot be read now may come with the next job of its key.
+    // A name that cannot be read now is not cached, because the next job of its key may provide it.
     if (name !== null)
       names.set(
         sample.lane.keyHash,

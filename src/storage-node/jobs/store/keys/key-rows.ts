@@ -1,11 +1,12 @@
-// What a queue stores of a key. Each row has in its placing all that its lane needs.
+// Writes the rows that a queue stores for a key: its rate, its hold and its settings. The in-memory table
+// entry of each row has everything that scheduling needs, so scheduling never reads the records.
 
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import type { KeySettings, SetKeyBody } from 'dmq-wire/rest/key-schemas'
 import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
 import type { Content } from 'dmq-wire/rest/record-schemas'
 import { KEY_SETTINGS } from 'dmq-wire/rest/texts/key-text'
-import { rateIn } from '../../../../shared/metadata/share-config.ts'
+import { parseRate } from '../../../../shared/metadata/share-config.ts'
 import type { KeyAndValue } from '../../../../shared/protocol/kafka/records.ts'
 import { headerIn } from '../../../../shared/protocol/kafka/scheduled-record.ts'
 import { shownRecord } from '../../../delivery/shown-record.ts'
@@ -17,7 +18,7 @@ import { capacityCheck } from '../capacity.ts'
 import { keyHashOf } from '../changes/steps.ts'
 import type { OpenTransaction, Transaction } from '../transaction.ts'
 
-/** `until` null: it is paused. */
+/** `until` is null if the key is paused. */
 export type StoredHold = { readonly key: Content; readonly until: number | null }
 export type StoredSettings = KeySettings & { readonly key: Content }
 
@@ -25,7 +26,7 @@ export function keyIn(data: KeyAndValue | null): Content {
   return data === null ? null : contentOf(headerIn(data, SCHEDULE_HEADERS.key))
 }
 
-/** Its row expires when the rate has forgotten all starts. */
+/** The row expires once no earlier job start counts against the rate limit any more. */
 export function putRate(transaction: OpenTransaction, keyHash: number, allowedAtUs: number): void {
   const sortKey = Math.ceil(allowedAtUs / 1_000)
   transaction.setRow(
@@ -36,7 +37,7 @@ export function putRate(transaction: OpenTransaction, keyHash: number, allowedAt
   )
 }
 
-/** A longer hold stays, and so does a pause. */
+/** Holds back the job's key for `ms`, unless the key is paused or already has a longer hold. */
 export function holdKeyOf(transaction: Transaction, { keyHash, dataAt }: Status, ms: number): void {
   if (keyHash === undefined) return
   const until = transaction.now + ms
@@ -45,7 +46,7 @@ export function holdKeyOf(transaction: Transaction, { keyHash, dataAt }: Status,
   putHold(transaction, keyHash, { key: shortened(keyIn(transaction.record(dataAt))), until })
 }
 
-/** The key of a Kafka record may be as large as the record. */
+/** Truncates a key, because the key of a Kafka record may be as large as the record itself. */
 export function shortened(key: Content): Content {
   return shownRecord({ timestamp: 0, key: bytesOf(key), value: null }).key
 }
@@ -58,7 +59,10 @@ function putHold(transaction: Transaction, keyHash: number, hold: StoredHold): v
   })
 }
 
-/** Returns false, and does nothing, if it needs a row for which there is no room. The rate must be well-formed. */
+/**
+ * Returns false and changes nothing if the key needs a new row and the queue has no capacity for it. The
+ * caller must have validated the rate.
+ */
 export function setKey(
   transaction: Transaction,
   { key: whole, isPaused, resets = false, ...given }: SetKeyBody,
@@ -68,7 +72,7 @@ export function setKey(
   const hold = transaction.row<StoredHold>('keyHold', keyHash)
   const known = transaction.row<StoredSettings>('keySettings', keyHash)
   const hasSettings = Object.keys(given).length > 0
-  // To pause a key must be possible when its jobs have filled the queue.
+  // Only an unknown key needs capacity, because it must be possible to pause a key whose jobs fill the queue.
   const isNew = transaction.store.keys.required.get(keyHash) === undefined
   if (isNew && (hasSettings || isPaused === true) && capacityCheck(transaction)(1) !== null) return false
 
@@ -84,7 +88,7 @@ export function setKey(
       key,
     }
     const { weight = 1, maxRunning, maxJobs, rate } = settings
-    const intervalUs = rate === undefined ? undefined : (rateIn(rate)?.intervalUs ?? 0)
+    const intervalUs = rate === undefined ? undefined : (parseRate(rate)?.intervalUs ?? 0)
     const placing = {
       list: 'keySettings',
       ...packed({ weight, maxRunning, maxJobs, intervalUs }),

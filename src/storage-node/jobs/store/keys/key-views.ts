@@ -1,4 +1,4 @@
-// What those who watch a queue are told of its keys.
+// Builds the views of a queue's keys for monitoring.
 
 import { REASON_LENGTH_MAX } from 'dmq-wire/base/failure-limits'
 import { lastSetbackOf } from 'dmq-wire/rest/found-job'
@@ -32,7 +32,7 @@ const LISTED = 20
 type Order = { readonly has: (lane: Lane) => boolean; readonly goesFirst: (a: Lane, b: Lane) => boolean }
 
 function ordersOf(
-  { rules, schedule: { now } }: Store,
+  { rules, queueLog: { now } }: Store,
   census: Census,
 ): Record<(typeof KEY_ORDERS)[number], Order> {
   const counted = ({ keyHash }: Lane): Counted => census.get(keyHash) ?? UNCOUNTED
@@ -71,7 +71,8 @@ export async function listKeys(
   // During a search a key may have finished its last job.
   const { first, total } = firstOf(found, limit, goesFirst, has)
   const ofFirst = censusOf(store.table, ['retrying', 'failed'], first)
-  // All are counted at the moment of their choice, or keys that workers finish meanwhile would be listed without jobs.
+  // Count the jobs of all keys at the moment when the keys are chosen. Otherwise a key whose jobs finish in
+  // the meantime would be listed without jobs.
   const states = samplesOf(store, ofFirst, first).map(sample => stateOf(store, ofFirst, sample))
   const keys = await Array.fromAsync(states, state => viewOf(store, state))
 
@@ -89,7 +90,7 @@ export async function viewOfKey(store: Store, named: NamedKey): Promise<KeyView>
   return { ...view, completed: census.get(keyHash)?.completed ?? 0 }
 }
 
-/** What is known of a key without a read. `first`: its next job. */
+/** Holds what is known about a key without reading a record. `first` is the row of its next job. */
 type KeyState = {
   readonly sample: Sample
   readonly first: Row | undefined
@@ -111,8 +112,8 @@ function stateOf(store: Store, census: Census, sample: Sample): KeyState {
     ...(lane.parked > 0 && { unread: lane.parked }),
   }
   const { rules, table } = store.keys.required
-  // No time wakes a lane without waiting jobs, so its own stop may have ended.
-  const stop = lane.waiting > 0 ? lane.stop : stopOf(rules, lane, store.schedule.now)
+  // A lane without waiting jobs is not updated as time passes, so its recorded stop may already have ended.
+  const stop = lane.waiting > 0 ? lane.stop : stopOf(rules, lane, store.queueLog.now)
   const state = {
     limitedBy: stop ?? lane.limitedBy,
     until: endOf(stop, rules, lane),
@@ -126,7 +127,7 @@ async function viewOf(store: Store, state: KeyState, given?: NamedKey['key']): P
 
   const { key: _, ...settings } =
     (await store.valueAt<StoredSettings>(store.rowOf('keySettings', sample.lane.keyHash))) ?? {}
-  // Where no job of the key is dead or in a backoff, its next one may be a retry.
+  // If no job of the key is dead or in a backoff, its next job may be a retry that shows the last failure.
   const failed = await statusIn(store, lastFailureAt < 0 ? sample.at : lastFailureAt)
   const holder = figures.limitedBy === 'dead' ? await store.statusAt(holderOf(store, sample.lane)) : undefined
   const last = failed === undefined || isCancelled(failed) ? undefined : lastSetbackOf(failed)

@@ -3,10 +3,13 @@ import type { KeyRules } from '../../rules/keys/lane.ts'
 import type { Store } from '../store.ts'
 import { ExpectedChildren } from './expected-children.ts'
 
-/** To build the lanes takes a sort of all jobs, so they stay for a while after their last use. */
+/** Building the lanes takes a sort of all jobs, so they are kept for this long after their last use. */
 const KEPT_MS = 60_000
 
-/** Has the lanes of a schedule's keys while they are needed. A queue whose keys make no difference pays nothing for them. */
+/**
+ * Keeps the lanes of a queue in memory while they are needed. A lane is the scheduling state of one key. A
+ * queue whose keys do not affect scheduling pays nothing for them.
+ */
 export class Keys {
   readonly expected: ExpectedChildren
   readonly #store: Store
@@ -14,7 +17,7 @@ export class Keys {
   #isUsed = false
   #usedAt = 0
   #names: { readonly all: Map<number, string>; readonly since: number } | null = null
-  /** For each key, the jobs that are removed while their workers may still run them. */
+  /** Counts, for each key, the jobs that were removed while their workers may still be running them. */
   readonly #runningOn = new Map<number, number>()
 
   constructor(store: Store) {
@@ -22,7 +25,7 @@ export class Keys {
     this.expected = new ExpectedChildren(store)
   }
 
-  /** Null: jobs begin whatever their keys are. */
+  /** Returns null if jobs start regardless of their keys. */
   get lanes(): KeyLanes | null {
     const { rules, table } = this.#store
     return rules.isFair || rules.jobsPerKey > 0 || this.canStopJobs || table.count('parked') > 0
@@ -30,23 +33,26 @@ export class Keys {
       : null
   }
 
-  /** True: a job may have to wait for its key. */
+  /** Returns true if a job may have to wait because of its key. */
   get canStopJobs(): boolean {
     const { rules, table } = this.#store
     const hasLimits = rules.runningPerKey > 0 || rules.ratePerKey !== null
     return hasLimits || table.count('keyHolds') + table.count('keySettings') > 0
   }
 
-  /** No hold of a key has ended later. It is known also if keys make no difference since then. */
+  /**
+   * Returns the latest time at which a hold on a key has ended. It stays available even if keys have not
+   * affected scheduling since then.
+   */
   get lastHoldEnd(): number {
     return this.#lanes?.lastHoldEnd ?? 0
   }
 
   get required(): KeyLanes {
-    const { rules, table, schedule, steps } = this.#store
+    const { rules, table, queueLog, steps } = this.#store
     this.#isUsed = true
     if (this.#lanes?.table === table && areSame(this.#lanes.rules, rules)) return this.#lanes
-    this.#lanes = new KeyLanes(table, rules, () => schedule.now, steps.parking.retrying)
+    this.#lanes = new KeyLanes(table, rules, () => queueLog.now, steps.parking.retrying)
     for (const [keyHash, count] of this.#runningOn)
       for (let i = 0; i < count; i++) this.#lanes.runsOn(keyHash, 1)
     return this.#lanes
@@ -59,13 +65,13 @@ export class Keys {
     this.#lanes?.runsOn(keyHash, by)
   }
 
-  /** Returns the names that searches have lately read, by their hashes. */
+  /** Returns the cache of key names that recent searches have read, by key hash. */
   searchedNames(): Map<number, string> {
     this.#names = { all: this.#names?.all ?? new Map(), since: this.#store.broker.clock.monotonic() }
     return this.#names.all
   }
 
-  /** To be called now and then. */
+  /** Call this periodically to free the lanes and the cached names that are no longer used. */
   dropIfUnused(): void {
     const now = this.#store.broker.clock.monotonic()
     this.expected.dropSettled()

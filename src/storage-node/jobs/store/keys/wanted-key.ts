@@ -4,7 +4,7 @@ import type { Content } from 'dmq-wire/rest/record-schemas'
 import { digestOf } from '../../../../shared/io/fingerprint.ts'
 import { idHashOfDigest } from '../../log/id-hash.ts'
 
-/** `hash`: as the rows of its jobs have it. */
+/** `hash` is the key hash that the rows of the key's jobs carry. */
 export type WantedKey = { readonly hash: number; is(key: Buffer): boolean }
 
 export type NamedKey = {
@@ -12,7 +12,10 @@ export type NamedKey = {
   readonly keySha256?: string | undefined
 }
 
-/** A key that does not fit into a URL, or is not text, is named by its SHA-256. Null: the request names none. */
+/**
+ * A request names a key by its SHA-256 if the key is too long for a URL or is not text. Returns null if the
+ * request names no key.
+ */
 export function wantedKeyOf({ key, keySha256 }: NamedKey): WantedKey | null {
   if (key !== undefined && keySha256 !== undefined)
     throw new DmqError('INVALID_REQUEST', 'give either key or keySha256')
@@ -25,7 +28,7 @@ export function wantedKeyOf({ key, keySha256 }: NamedKey): WantedKey | null {
   return { hash: hashOf(digest), is: other => digestOf(other) === digest }
 }
 
-/** 0 stands for the jobs without a key. */
+/** Never returns 0, because that hash stands for the jobs without a key. */
 function hashOf(digest: string): number {
   return idHashOfDigest(digest)[0] || 1
 }

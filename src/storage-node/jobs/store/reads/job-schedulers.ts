@@ -1,6 +1,6 @@
 import {
   type JobScheduler,
-  schedulerIdIn,
+  parseSchedulerId,
   schedulerIn,
   schedulerJobId,
   schedulerNoteName,
@@ -11,10 +11,10 @@ import type { Row } from '../../rules/table/status-table.ts'
 import type { Store } from '../store.ts'
 import type { StoredNote } from '../transaction.ts'
 
-/** `hash`: its place in a list. */
+/** `hash` determines the position of the scheduler in a listing. */
 export type FoundScheduler = JobScheduler & { readonly id: string; readonly hash: number }
 
-/** `isLast`: it has reached its limit or its end with the job of `next`. */
+/** `isLast` is true if the job at `next` is the scheduler's last, because of its limit or its end date. */
 type Known = {
   readonly id: string
   readonly next: number
@@ -22,29 +22,38 @@ type Known = {
   readonly endDate: number
 }
 
-/** `stopped`: some of those that lack a next job, though they have not ended. */
+/** `stopped` names some of the schedulers that have no next job although they have not ended. */
 type Summary = { readonly count: number; readonly nextRunAt: number; readonly stopped: string[] }
 
-const STOPPED_TOLD = 10
+const STOPPED_REPORTED = 10
 
-/** Finds the job schedulers of BullMQ among the sorted notes of a schedule. Its methods throw `NotLeaderOrNotReady`. */
+/**
+ * Finds BullMQ's job schedulers among the sorted notes of a queue log. Its methods can throw
+ * `NotLeaderOrNotReady`.
+ */
 export class JobSchedulers {
   readonly #store: Store
-  /** By the offsets of notes; null for one that is no scheduler. So a count reads only what has changed. */
+  /**
+   * Caches the schedulers by the offsets of their notes, so that a summary reads only the notes that have
+   * changed. The entry is null for a note that is not a scheduler.
+   */
   readonly #known = new Map<number, Known | null>()
 
   constructor(store: Store) {
     this.#store = store
   }
 
-  /** `nextRunAt`: the first time that is still to come. A scheduler that has ended keeps that of its last run. */
+  /**
+   * `nextRunAt` is the earliest run time that is still in the future. Past times are skipped, because a
+   * scheduler that has ended keeps the time of its last run.
+   */
   async summary(): Promise<Summary> {
-    const { table, schedule } = this.#store
+    const { table, queueLog } = this.#store
     const rows = table.slice('sortedNotes')
     const offsets = new Set(rows.map(({ offset }) => offset))
     for (const offset of this.#known.keys()) if (!offsets.has(offset)) this.#known.delete(offset)
 
-    const { now } = schedule
+    const { now } = queueLog
     const summary = { count: 0, nextRunAt: Number.POSITIVE_INFINITY, stopped: [] as string[] }
     for (const row of rows) {
       if (!this.#known.has(row.offset)) this.#known.set(row.offset, knownOf(await this.#read(row)))
@@ -53,16 +62,19 @@ export class JobSchedulers {
       const { id, next, isLast, endDate } = known
       summary.count += 1
       if (next > now) summary.nextRunAt = Math.min(summary.nextRunAt, Math.ceil(next))
-      // A worker may have moved it on since the rows were listed.
+      // A worker may have advanced the scheduler since the rows were listed.
       const lacksJob =
         table.offsetOf(row.id) === row.offset && !unfinishedRowOf(table, schedulerJobId(id, next))
-      if (lacksJob && !isLast && !(now > endDate) && summary.stopped.length < STOPPED_TOLD)
+      if (lacksJob && !isLast && !(now > endDate) && summary.stopped.length < STOPPED_REPORTED)
         summary.stopped.push(id)
     }
     return summary
   }
 
-  /** Yields the one with an id, or all whose hashes follow `after`, in the order of these. */
+  /**
+   * Yields the scheduler with this id. Without an id, it yields all schedulers whose hash is greater than
+   * `after`, in the order of their hashes.
+   */
   async *list(id: string | undefined, after: number): AsyncGenerator<FoundScheduler> {
     const store = this.#store
     const rows =
@@ -79,11 +91,12 @@ export class JobSchedulers {
   }
 
   async #read({ id: hashes }: Row): Promise<FoundScheduler | null> {
-    // Compaction may remove a record as soon as a run has written the next.
+    // Look the row up again, because compaction may remove its record as soon as a run has written a newer
+    // one.
     const row = this.#store.table.get(hashes)
     const note = row?.list === 'sortedNotes' ? await this.#store.valueAt<StoredNote>(row) : undefined
     const scheduler = note === undefined ? null : schedulerIn(note)
-    return scheduler && { ...scheduler, id: schedulerIdIn(note!.name), hash: hashes[0] }
+    return scheduler && { ...scheduler, id: parseSchedulerId(note!.name), hash: hashes[0] }
   }
 }
 

@@ -10,16 +10,16 @@ import type { Place, Row, StatusTable } from '../../rules/table/status-table.ts'
 import { placeOf } from '../../rules/table/status-table.ts'
 import { MARKS, sequenceOf } from '../../rules/table/turn.ts'
 import { jobIn } from '../changes/steps.ts'
-import { jobOfRun, namesakesOf } from '../find-job.ts'
+import { jobOfRun, jobsWithSameId } from '../find-job.ts'
 import { ageOf, keyCountsOf, oldestAmong, oldestAvailableMsOf } from '../keys/key-ages.ts'
 import type { Store } from '../store.ts'
 import { LISTED_BYTES, viewWithResult } from './views.ts'
 
-// The jobs of a queue by the phases in which users see them.
+// Counts and lists the jobs of a queue by the phases that users see.
 
-/** The oldest job is looked for among so many priorities, the least urgent first. */
+/** The search for the oldest job covers at most this many priorities, starting with the least urgent. */
 const PRIORITIES_MAX = 1_000
-/** Rows that one request looks at. */
+/** One request examines at most this many rows. */
 const ROWS_MAX = 20_000
 
 const LISTS_OF = {
@@ -76,9 +76,9 @@ function longestWaiting(table: StatusTable): Row | undefined {
 type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
 export type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
-/** For those who watch a queue. It writes nothing, so a deposed leader may still answer. */
+/** Lists jobs for monitoring. It writes nothing to prove leadership, so a deposed leader may still answer. */
 export async function listStatuses(store: Store, asked: Asked): Promise<Listed> {
-  store.schedule.followStart()
+  store.queueLog.followStart()
   const listed = await pageOfStatuses(store, asked)
   await store.caughtUp()
   return listed
@@ -124,7 +124,7 @@ export async function listedOf(
 
 type Candidate = { readonly row: Row | undefined; readonly cursor: string }
 
-/** A cursor is the number of ids that were looked at. */
+/** Here a cursor is the number of ids that have been examined. */
 async function rowsWith(
   store: Store,
   which: Exclude<Asked['which'], { phase: unknown }>,
@@ -138,24 +138,30 @@ async function idsOf(
   store: Store,
   which: Exclude<Asked['which'], { phase: unknown } | { directOffset: unknown }>,
 ): Promise<string[]> {
-  if ('sentAs' in which) return [which.sentAs, ...(await namesakesOf(store, which.sentAs, which.max - 1))]
+  if ('sentAs' in which) return [which.sentAs, ...(await jobsWithSameId(store, which.sentAs, which.max - 1))]
   const job = await store.read(reader => jobOfRun(reader, which.runId))
   return job === undefined ? [] : [job.id]
 }
 
-/** The offset of a job that has begun is the hash of its row, and that of a dead one its sequence number. */
+/**
+ * Finds a job by the offset that clients see for it. For a job that has started, this is the hash of its row.
+ * For a dead job, it is the job's sequence number.
+ */
 function rowAt(table: StatusTable, offset: number): Row | undefined {
   const row = table.withHighHalf(offset)
   if (row !== undefined && isJobList(row.list)) return row
   const at = (rank: number): Row | undefined => table.slice('failed', rank, rank + 1)[0]
-  // Jobs die in the order of their numbers, unless a clock was set back or they were migrated.
+  // Dead jobs are in the order of their sequence numbers, unless a clock was set back or they were migrated.
   const likely = at(lowerBound(table.count('failed'), rank => sequenceOf(at(rank)!.turn) < offset))
   if (likely !== undefined && sequenceOf(likely.turn) === offset) return likely
   const [high, low] = table.idsIn('failed', (_keyHash, _failedAt, turn) => sequenceOf(turn) === offset, 1)
   return high === undefined ? undefined : table.get([high, low!])
 }
 
-/** A cursor is the index of a list, and a place in it. Finished jobs come newest first. A row that is passed over is undefined. */
+/**
+ * Here a cursor is the index of a list and a position in that list. Finished jobs come newest first. For a
+ * row that is filtered out, this yields only the cursor, and `row` is undefined.
+ */
 function* rowsIn(store: Store, which: Extract<Asked['which'], { phase: unknown }>): Generator<Candidate> {
   const { phase, after, limit, keyHash } = which
   const [first = 0, sortKey, sequence] = after?.split(' ').map(Number) ?? []

@@ -1,4 +1,4 @@
-// What clients read of jobs.
+// Builds the views of jobs that clients read.
 
 import type { Soon } from 'dmq-wire/base/soon'
 import type {
@@ -26,12 +26,12 @@ import type { Store } from '../store.ts'
 import type { StoredEvents, StoredNote } from '../transaction.ts'
 
 const PAGE = 100
-/** A list ends when it is about this long. */
+/** A listing is cut off when it reaches about this size. */
 export const LISTED_BYTES = 4 * 1024 * 1024
 const EVENT_RECORDS_AT_ONCE = 256
 const EVENTS_AT_ONCE = 2_000
 
-/** Its records have the offset of the line before. */
+/** Each line of a job's log is a record, and `before` is the offset of the previous line. */
 export type StoredLine = { readonly line: string; readonly before: number }
 
 export function viewOf(status: Status, lock: number | null = null): JobStatus {
@@ -121,7 +121,7 @@ export async function countsOf(store: Store): Promise<TrackedCounts> {
 
 type Span = { readonly from?: number; readonly limit?: number; readonly isReversed?: boolean }
 
-/** Returns a page of lists that follow each other. */
+/** Returns one page of a list. With `isReversed`, the pages run backwards from the end of the list. */
 export function pageOf(
   table: StatusTable,
   list: List,
@@ -133,7 +133,7 @@ export function pageOf(
 }
 
 export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
-  store.schedule.followStart()
+  store.queueLog.followStart()
   const { table } = store
   const { lastId } = await store.counters()
   const counts = await countsOf(store)
@@ -146,7 +146,7 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   const answer: ReadAnswer = {
     counts,
     lastId,
-    now: store.schedule.now,
+    now: store.queueLog.now,
     sortedNoteCount: table.count('sortedNotes'),
     jobs: [],
   }
@@ -220,7 +220,7 @@ async function notesAt(store: Store, rows: readonly (Row | undefined)[]): Promis
   for (const row of rows) {
     const note = await store.valueAt<StoredNote>(row)
     notes.push(
-      note !== undefined && (note.expiresAt ?? Number.POSITIVE_INFINITY) > store.schedule.now ? note : null,
+      note !== undefined && (note.expiresAt ?? Number.POSITIVE_INFINITY) > store.queueLog.now ? note : null,
     )
     length += note?.value.length ?? 0
     if (length >= LISTED_BYTES) break
@@ -228,11 +228,14 @@ async function notesAt(store: Store, rows: readonly (Row | undefined)[]): Promis
   return notes
 }
 
-/** Returns committed events. A cursor is the number of a record with events, and the index of one of them. Without an index it lies behind all. */
+/**
+ * Returns the committed job events after a cursor. A cursor is the number of a record of events, and the
+ * index of an event in that record. A cursor without an index points past the record's last event.
+ */
 export async function eventsAfter(store: Store, cursor: string | null): Promise<EventsAnswer> {
-  const { table, schedule } = store
+  const { table, queueLog } = store
   const { lastEvents } = await store.counters()
-  const { highWatermark } = schedule.held
+  const { highWatermark } = queueLog.hosted
   if (cursor === null) {
     const uncommitted = pageOf(table, 'events', { limit: EVENT_RECORDS_AT_ONCE, isReversed: true }).filter(
       row => row.offset >= highWatermark,
@@ -240,7 +243,7 @@ export async function eventsAfter(store: Store, cursor: string | null): Promise<
     return { events: [], next: `${lastEvents - uncommitted.length}`, hasGap: false }
   }
   const [number = 0, index = Number.POSITIVE_INFINITY] = cursor.split('-').map(Number)
-  // The schedule was made anew, or was restored.
+  // A cursor beyond the last record means that the queue log was recreated or restored.
   const isForeign = number > lastEvents
   let expected = isForeign ? 1 : Number.isFinite(index) ? number : number + 1
   const from = table.countUpTo('events', expected - 1)
@@ -266,7 +269,8 @@ export async function eventsAfter(store: Store, cursor: string | null): Promise<
         event.runId = runIdOfJob({ id: facts.givenId ?? facts.id!, addedAt: run[0], serial: run[1] })
       }
       const result = resultAt === undefined ? undefined : await resultIn(store, resultAt)
-      // Without its result the event would tell of a handler that has returned nothing.
+      // Report a gap if the result is gone. Without it, the event would suggest that the handler returned
+      // nothing.
       if (resultAt !== undefined && result === undefined) answer.hasGap = true
       else answer.events.push(result === undefined ? event : { ...event, result })
       length += result?.length ?? 0

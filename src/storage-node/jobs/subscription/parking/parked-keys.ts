@@ -98,7 +98,7 @@ export class ParkedKeys {
     const scanned =
       known !== undefined && known.spans[0]!.serial === first.serial ? Math.min(known.next, first.last) : 0
     const next = Math.max(first.next, scanned)
-    // A copy has no room to grow, which would take more than the span.
+    // A copy has no space to grow, which would take more than the span.
     this.all.set(keyHash, { spans: spans.slice(), next, servedAt: known?.servedAt ?? 0 })
   }
 

@@ -1,4 +1,4 @@
-// The transaction that makes jobs of parked events. It serves each key whose next event lies in the range that was read, and that has room.
+// The transaction that makes jobs of parked events. It serves each key whose next event lies in the range that was read, and that has space.
 
 import { needsKeptTurns, refillOf } from '../../rules/keys/parking.ts'
 import { spareRowsOf } from '../../store/capacity.ts'
@@ -22,13 +22,13 @@ export type Pass = {
   readonly found: readonly Found[]
   /** The keys of later spans were not looked for. */
   readonly serialMax: number
-  /** For how many jobs the node has room. It is negative beyond its limit. */
+  /** For how many jobs the node has space. It is negative beyond its limit. */
   readonly capacity: number
   readonly servedAt: number
 }
 
 /** A key that a pass serves. `stoppedAt`: its first event that is left. */
-type Served = { readonly span: Span; room: number; added: number; taken: number; stoppedAt?: number }
+type Served = { readonly span: Span; space: number; added: number; taken: number; stoppedAt?: number }
 
 /** Resolves with the offset up to which it has looked. */
 export async function refill(
@@ -53,8 +53,8 @@ export async function refill(
     const key = parked.all.get(keyHash)
     if (key === undefined || !isCovered(key, offset + 1) || offset > key.spans[0]!.last) return undefined
     const span = key.spans[0]!
-    const room = refillOf(parking, parked.laneOf(keyHash), span.turns)
-    return served.getOrInsert(keyHash, { span, room, added: 0, taken: 0 })
+    const space = refillOf(parking, parked.laneOf(keyHash), span.turns)
+    return served.getOrInsert(keyHash, { span, space, added: 0, taken: 0 })
   }
 
   async function add({ event, job }: Found, turn?: number): Promise<boolean> {
@@ -76,7 +76,7 @@ export async function refill(
     if (!isPurged(cursor, target, event, job)) {
       const lane = parked.laneOf(keyHash)
       const isNeeded = own.added === 0 && (lane.takenIn === 0 || lane.isBehindParked)
-      if (own.added >= own.room || transaction.newRows >= (isNeeded ? withSpare : capacity)) {
+      if (own.added >= own.space || transaction.newRows >= (isNeeded ? withSpare : capacity)) {
         own.stoppedAt = event.offset
         return keyHash !== target.keyHash
       }
@@ -104,7 +104,7 @@ export async function refill(
     const span = changes.of(keyHash)[0]
     if (span?.serial !== key.spans[0]!.serial) continue
     const next = served.get(keyHash)?.stoppedAt ?? end
-    // Its last event is gone, or matches no more. What has no room here ends in a later pass.
+    // Its last event is gone, or matches no more. What has no space here ends in a later pass.
     if (next > span.last && (keyHash === target.keyHash || !transaction.isHalfFull))
       changes.replace(span, null, span.hasGap ? span.count : 0)
     else scanned.push([keyHash, Math.min(next, span.last)])

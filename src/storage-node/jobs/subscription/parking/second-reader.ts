@@ -4,7 +4,7 @@ import { sleep } from '../../../../shared/io/clock.ts'
 import { nextTurn } from '../../../../shared/io/in-steps.ts'
 import type { Topic } from '../../../../shared/metadata/topic.ts'
 import { UNKNOWN } from '../../../broker/peer-client.ts'
-import { LOOK_MS, type Routine } from '../../log/routine.ts'
+import { type BackgroundTask, LOOK_MS } from '../../log/background-task.ts'
 import { runsLow } from '../../rules/keys/parking.ts'
 import type { Store } from '../../store/store.ts'
 import { NO_EPOCH } from '../cursor.ts'
@@ -36,7 +36,7 @@ type Parts = {
 export class SecondReader {
   /** What it waits for; null: nothing. */
   fault: string | null = null
-  readonly routine: Routine
+  readonly task: BackgroundTask
   readonly #parts: Parts
   /** The last one that was used comes last. */
   #fetched: FetchedEvents[] = []
@@ -48,7 +48,7 @@ export class SecondReader {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.routine = parts.store.routine(parts.store.broker.clock, () => this.#run())
+    this.task = parts.store.task(parts.store.broker.clock, () => this.#run())
   }
 
   /** Called after each transaction. */
@@ -57,7 +57,7 @@ export class SecondReader {
     const changed = store.keys.lanes?.changedParked
     if (changed === undefined || changed.size === 0) return
     const { parking } = parked
-    if (changed.values().some(lane => lane.parked > 0 && runsLow(parking, lane))) void this.routine.run()
+    if (changed.values().some(lane => lane.parked > 0 && runsLow(parking, lane))) void this.task.run()
     changed.clear()
   }
 
@@ -87,7 +87,7 @@ export class SecondReader {
       this.#failures = hasMoved ? 0 : this.#failures + 1
       if (this.#failures >= topic.rows.length) return RETRY_MS
       await nextTurn(clock)
-      void this.routine.run()
+      void this.task.run()
       return DONE
     } catch (error) {
       this.#fetched = []

@@ -57,7 +57,7 @@ const someCluster = someBrokers.chain(brokers => {
   return fc.record({ brokers: fc.constant(brokers), topics: fc.record({ one: lists, other: lists }) })
 })
 
-const hostsIn = (list: readonly number[]): number[] => [...new Set(list.map(brokerId => brokerId % 100))]
+const parseHosts = (list: readonly number[]): number[] => [...new Set(list.map(brokerId => brokerId % 100))]
 const takersOf = (brokers: readonly BrokerGiven[]): BrokerGiven[] =>
   brokers.filter(({ unavailable }) => unavailable == null)
 
@@ -66,7 +66,7 @@ function assertSpreadOverRacks(list: readonly number[], brokers: readonly Broker
   const rackOf = (id: number): string =>
     brokers.find(({ brokerId }) => brokerId === id)!.rack ?? `own ${id % 100}`
   const inRackOf = (id: number): number => list.filter(other => rackOf(other) === rackOf(id)).length
-  const free = takersOf(brokers).filter(broker => !hostsIn(list).includes(hostIdOf(broker)))
+  const free = takersOf(brokers).filter(broker => !parseHosts(list).includes(hostIdOf(broker)))
   for (const { brokerId } of free) assert(Math.max(...list.map(inRackOf)) < inRackOf(brokerId) + 2, `${list}`)
 }
 
@@ -80,7 +80,7 @@ test('hosts: new partitions have each replica on another host, spread over the r
       assert.throws(() => place(countHosts(takers) + 1), { code: 'NOT_ENOUGH_BROKERS' })
       for (let factor = 1; factor <= countHosts(takers); factor++)
         for (const list of place(factor)) {
-          assert.deepEqual([list.length, hostsIn(list).length], [factor, factor])
+          assert.deepEqual([list.length, parseHosts(list).length], [factor, factor])
           assert(list.every(id => takers.some(({ brokerId }) => brokerId === id)))
           assertSpreadOverRacks(list, brokers)
         }
@@ -107,7 +107,7 @@ test('hosts: on equal hosts, replicas and leaders of all brokers are within one 
           const counts = given.map(({ brokerId }) => countsOf(ids).get(brokerId) ?? 0)
           assert(Math.max(...counts) - Math.min(...counts) <= 1, `${counts}`)
         }
-        assert(added.every(list => hostsIn(list).length === replicationFactor))
+        assert(added.every(list => parseHosts(list).length === replicationFactor))
       },
     ),
     RUNS,
@@ -118,7 +118,8 @@ test('hosts: a rebalance separates replicas where a host is free, joins none, an
   await fc.assert(
     fc.property(someCluster, ({ brokers, topics }) => {
       const { moves } = planRebalance(viewOf(brokers, topics), ALL)
-      for (const { from, to } of moves) assert(hostsIn(to).length >= hostsIn(from).length, `${from} to ${to}`)
+      for (const { from, to } of moves)
+        assert(parseHosts(to).length >= parseHosts(from).length, `${from} to ${to}`)
       const after = applied(topics, moves)
       const takers = takersOf(brokers)
       for (const list of Object.values(after).flat()) {
@@ -128,7 +129,7 @@ test('hosts: a rebalance separates replicas where a host is free, joins none, an
         )
         if (couldLeave)
           assert(
-            takers.every(broker => hostsIn(list).includes(hostIdOf(broker))),
+            takers.every(broker => parseHosts(list).includes(hostIdOf(broker))),
             `${list}`,
           )
       }
@@ -144,7 +145,7 @@ test('hosts: a rebalance gives the second broker of each host half of its replic
   const after = applied(topics, planRebalance(viewOf(brokers, topics)).moves).t!
   assert.deepEqual([...countsOf(after.flat()).values()], [3, 3, 3, 3, 3, 3])
   const [move] = planRebalance(viewOf(brokers, { t: [[0, 100, 1]] })).moves
-  assert.deepEqual([hostsIn(move!.to).length, move!.reason], [3, 'host 0 holds 2 of its 3 replicas'])
+  assert.deepEqual([parseHosts(move!.to).length, move!.reason], [3, 'host 0 holds 2 of its 3 replicas'])
 })
 
 test('hosts: a decommission joins no replicas, and is stuck only if no other host is free and its own has no broker left', async () => {
@@ -153,14 +154,14 @@ test('hosts: a decommission joins no replicas, and is stuck only if no other hos
       const leaving = brokers[pick % brokers.length]!.brokerId
       const { moves, stuck } = planDecommission(viewOf(brokers, topics), leaving, 1_000)
       for (const { from, to } of moves)
-        assert(!to.includes(leaving) && hostsIn(to).length >= hostsIn(from).length, `${from} to ${to}`)
+        assert(!to.includes(leaving) && parseHosts(to).length >= parseHosts(from).length, `${from} to ${to}`)
       for (const { topic, partition } of stuck) {
         const list = topics[topic as 'one'][partition]!
         const unused = takersOf(brokers)
           .filter(({ brokerId }) => !list.includes(brokerId))
           .map(hostIdOf)
         assert(
-          unused.every(host => host !== leaving % 100 && hostsIn(list).includes(host)),
+          unused.every(host => host !== leaving % 100 && parseHosts(list).includes(host)),
           `${list}`,
         )
       }
@@ -175,10 +176,11 @@ test('hosts: another replication factor has each replica on another host, or is 
       const partitions = topics.one.map(replicas => ({ replicas, isr: 1 }) as unknown as Partition)
       const change = () => withReplicationFactor(viewOf(brokers, topics), partitions, factor)
       const takers = takersOf(brokers).map(({ brokerId }) => brokerId)
-      if (topics.one.some(list => hostsIn([...list, ...takers]).length < factor))
+      if (topics.one.some(list => parseHosts([...list, ...takers]).length < factor))
         assert.throws(change, { code: 'NOT_ENOUGH_BROKERS' })
       else
-        for (const list of change()) assert.deepEqual([list.length, hostsIn(list).length], [factor, factor])
+        for (const list of change())
+          assert.deepEqual([list.length, parseHosts(list).length], [factor, factor])
     }),
     RUNS,
   )

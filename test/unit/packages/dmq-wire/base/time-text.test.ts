@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { timeIn } from 'dmq-wire/base/time-text'
+import { parseTime } from 'dmq-wire/base/time-text'
 
 test('only a time with its zone, or a day, is a time', () => {
   const evening = Date.UTC(2026, 11, 24, 18)
   for (const text of ['2026-12-24T18:00:00Z', '2026-12-24 18:00Z', '2026-12-24T19:00:00.000+01:00'])
-    assert.equal(timeIn(text), evening, text)
-  assert.equal(timeIn('2026-12-24'), Date.UTC(2026, 11, 24))
+    assert.equal(parseTime(text), evening, text)
+  assert.equal(parseTime('2026-12-24'), Date.UTC(2026, 11, 24))
   for (const text of [
     'now-1',
     '2026',
@@ -16,5 +16,5 @@ test('only a time with its zone, or a day, is a time', () => {
     '2026-12-24T25:00Z',
     '',
   ])
-    assert.equal(timeIn(text), null, text)
+    assert.equal(parseTime(text), null, text)
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { amountIn, type Measure, measureOf } from 'dmq-wire/base/units'
+import { type Measure, measureOf, parseAmount } from 'dmq-wire/base/units'
 
 test('durations and sizes are read with their units', () => {
   const cases: [string, Measure | null, number][] = [
@@ -19,7 +19,7 @@ test('durations and sizes are read with their units', () => {
     ['10MB/s', 'bytes/s', 10_000_000],
     ['1_000_000', null, 1_000_000],
   ]
-  for (const [text, measure, value] of cases) assert.equal(amountIn(text, measure), BigInt(value), text)
+  for (const [text, measure, value] of cases) assert.equal(parseAmount(text, measure), BigInt(value), text)
 })
 
 test('what could mean two things, or comes to no whole number, is not read', () => {
@@ -30,7 +30,7 @@ test('what could mean two things, or comes to no whole number, is not read', () 
     [null, ['5s', '0x10', '1e3']],
   ]
   for (const [measure, texts] of cases)
-    for (const text of texts) assert.equal(amountIn(text, measure), null, text)
+    for (const text of texts) assert.equal(parseAmount(text, measure), null, text)
 })
 
 test('the end of a name tells what it counts', () => {

@@ -109,7 +109,7 @@ test('the next coordinator goes on where the one before was, also when the log w
   const halved = epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 2)))
   assert.deepEqual(halved, [2, [0, 1]])
   const metadata = 'm'.repeat(2_000)
-  for (let i = 0; one.held.start === 0; i++)
+  for (let i = 0; one.hosted.start === 0; i++)
     await one.shard.commit('other', NOBODY, [{ ...committed(i), metadata }])
   await one.next()
   assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 3))), [3, []])

@@ -1,5 +1,5 @@
 import type { TopicPartition } from '../../../../../src/shared/base/topic-partition.ts'
-import { HeldPartition } from '../../../../../src/storage-node/broker/held-partition.ts'
+import { HostedPartition } from '../../../../../src/storage-node/broker/hosted-partition.ts'
 import { ClusterTopics } from '../../../../../src/storage-node/coordinators/groups/cluster-topics.ts'
 import { GroupShard } from '../../../../../src/storage-node/coordinators/groups/group-shard.ts'
 import { GROUP_CODEC } from '../../../../../src/storage-node/coordinators/groups/stored-groups.ts'
@@ -20,7 +20,7 @@ export const NOBODY = { memberId: '', instanceId: null, generation: -1 }
 export class Coordinator {
   readonly machine: Machine
   readonly clock = new FakeClock()
-  readonly held: HeldPartition
+  readonly hosted: HostedPartition
   readonly deletedTopics = new Set<string>()
   readonly rebalances: Rebalance[] = []
   /** What the configs say, for members that a new leader finds. */
@@ -29,9 +29,9 @@ export class Coordinator {
   sessionMs = 45_000
   shard: GroupShard
 
-  private constructor(machine: Machine, held: HeldPartition) {
+  private constructor(machine: Machine, hosted: HostedPartition) {
     this.machine = machine
-    this.held = held
+    this.hosted = hosted
     this.shard = this.#lead()
   }
 
@@ -48,15 +48,15 @@ export class Coordinator {
       truncated: () => {},
       damaged: () => {},
     }
-    return new Coordinator(machine, new HeldPartition(parts, machine.image.partition(0), null))
+    return new Coordinator(machine, new HostedPartition(parts, machine.image.partition(0), null))
   }
 
   #lead(): GroupShard {
     const { image } = this.machine
-    this.held.follow(image.partition(0), image, true, 0)
+    this.hosted.follow(image.partition(0), image, true, 0)
 
     const topics = new ClusterTopics(() => image, this.clock)
-    const log = new CoordinatorLog(this.held, GROUP_CODEC, this.clock)
+    const log = new CoordinatorLog(this.hosted, GROUP_CODEC, this.clock)
     const isCurrent = ({ topic }: TopicPartition) => !this.deletedTopics.has(topic)
     return new GroupShard({
       mayAdd: () => true,
@@ -83,15 +83,15 @@ export class Coordinator {
     this.machine.setStatus(1, 'OFFLINE')
     this.machine.setStatus(1, 'ONLINE')
 
-    const { read } = this.held.log
-    this.held.log.read = (offset, bytesMax) => {
+    const { read } = this.hosted.log
+    this.hosted.log.read = (offset, bytesMax) => {
       this.clock.now += readMs
-      return read.call(this.held.log, offset, bytesMax)
+      return read.call(this.hosted.log, offset, bytesMax)
     }
 
     this.shard = this.#lead()
     await this.shard.loading
-    this.held.log.read = read
+    this.hosted.log.read = read
   }
 
   async commit(group: string, offset: number, partition = 0, caller = NOBODY): Promise<string | null> {

@@ -26,11 +26,11 @@ test('nothing is answered before all in-sync replicas have it', async () => {
   const one = await Coordinator.start([1, 2])
   const answers: (string | null)[] = []
   const committing = one.commit('g', 17).then(answer => answers.push(answer))
-  await durable(one.held.log)
+  await durable(one.hosted.log)
   await settle()
   assert.deepEqual([answers, one.offsets], [[], { g: undefined }])
   const { brokerEpoch } = one.machine.image.broker(2)!
-  one.held.heard({ brokerId: 2, brokerEpoch }, one.held.end, 0)
+  one.hosted.heard({ brokerId: 2, brokerEpoch }, one.hosted.end, 0)
   await committing
   assert.deepEqual([answers, one.offsets], [[null], { g: 17 }])
 })
@@ -68,7 +68,7 @@ test('the log is written anew before it grows long, and says the same', async ()
     const commits = ['a', 'b'].map(id => one.shard.commit(id, NOBODY, offsets))
     assert.deepEqual(await Promise.all(commits), [null, null])
   }
-  const { start, end, bytes } = one.held
+  const { start, end, bytes } = one.hosted
   assert.ok(start > 1_000 && bytes < 1_200_000, `${bytes} bytes from ${start} to ${end}`)
   const before = one.offsets
   await one.next()
@@ -88,7 +88,7 @@ test('whoever waits hears that another node coordinates the group', async () => 
 test('what cannot be committed is refused, and forgotten', async () => {
   const one = await Coordinator.start()
   const { shard } = one
-  one.held.replica.resign()
+  one.hosted.replica.resign()
   assert.equal(await one.commit('g', 1), 'COORDINATOR_NOT_AVAILABLE')
   assert.deepEqual([...shard.groups], [])
 })
@@ -107,9 +107,9 @@ test('a group is forgotten a week after its last member and its last commit', as
   assert.deepEqual(leftAfter(6), ['idle', 'busy'])
   assert.deepEqual(leftAfter(8), ['busy'], 'it has a member')
   // The coordinator can write nothing while the last member leaves.
-  Object.defineProperty(one.held.replica, 'isCommitting', { value: false, configurable: true })
+  Object.defineProperty(one.hosted.replica, 'isCommitting', { value: false, configurable: true })
   assert.equal(one.shard.leave('busy', member), null)
-  Reflect.deleteProperty(one.held.replica, 'isCommitting')
+  Reflect.deleteProperty(one.hosted.replica, 'isCommitting')
   assert.deepEqual(leftAfter(8), ['busy'])
   assert.deepEqual(leftAfter(14), ['busy'])
   assert.deepEqual(leftAfter(16), [])
@@ -174,7 +174,7 @@ test('members keep their time, however long the next coordinator reads', async (
 test('a group that cannot be deleted now is there as before', async () => {
   const one = await Coordinator.start()
   await one.commit('g', 17)
-  one.held.replica.resign()
+  one.hosted.replica.resign()
   assert.equal(await one.shard.delete('g'), 'COORDINATOR_NOT_AVAILABLE')
   assert.deepEqual(one.offsets, { g: 17 })
 })
@@ -260,7 +260,7 @@ test('a log that is written anew keeps what an open transaction has committed', 
   const one = await Coordinator.start()
   await one.shard.commitInTransaction('pending', NOBODY, PRODUCER, [committed(9)])
   const offsets = [{ ...committed(1), metadata: 'm'.repeat(4_000) }]
-  while (one.held.start === 0) await one.shard.commit('g', NOBODY, offsets)
+  while (one.hosted.start === 0) await one.shard.commit('g', NOBODY, offsets)
   await one.next()
   await one.shard.endTransaction({ ...PRODUCER, isCommitted: true, coordinatorEpoch: 0 })
   assert.deepEqual(one.offsets, { g: 1, pending: 9 })
@@ -270,10 +270,10 @@ test('whoever commits in transactions alone leaves no log that grows for ever, b
   const one = await Coordinator.start()
   const offsets = [{ ...committed(1), metadata: 'm'.repeat(4_000) }]
   const end = { ...PRODUCER, isCommitted: true, coordinatorEpoch: 0 }
-  while (one.held.start === 0) {
+  while (one.hosted.start === 0) {
     await one.shard.commitInTransaction('g', NOBODY, PRODUCER, offsets)
     await one.shard.endTransaction(end)
-    assert.ok(one.held.end < 2_000)
+    assert.ok(one.hosted.end < 2_000)
   }
   const many = Array.from({ length: 150_000 }, (_, partition) => ({
     ...committed(5, partition),

@@ -208,10 +208,10 @@ export function assertNobodyShares(clients: readonly Client[]): void {
 }
 
 /** Waits until all requests are answered. Then `ms` pass. */
-export async function pass(ms: number, { held, clock }: Coordinator): Promise<void> {
-  for (let end = -1; end !== held.end;) {
-    end = held.end
-    await new Promise(resolve => held.whenCommitted(end, resolve))
+export async function pass(ms: number, { hosted, clock }: Coordinator): Promise<void> {
+  for (let end = -1; end !== hosted.end;) {
+    end = hosted.end
+    await new Promise(resolve => hosted.whenCommitted(end, resolve))
     await clock.pass(0)
   }
   await clock.pass(ms)

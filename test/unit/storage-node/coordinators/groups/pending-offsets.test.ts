@@ -19,9 +19,9 @@ const marker = (producerId: number, isCommitted = true) => ({
 })
 
 async function rewrite(one: Coordinator): Promise<void> {
-  const { start } = one.held
+  const { start } = one.hosted
   one.clock.aheadMs += 2 * 24 * 3_600_000
-  while (one.held.start === start) await one.commit('other', 0)
+  while (one.hosted.start === start) await one.commit('other', 0)
 }
 
 const BREAKS: Record<string, (one: Coordinator) => Promise<void>> = {

@@ -44,10 +44,10 @@ test('share members: outlive their coordinator, also after a rewrite of its log'
   assert.deepEqual(await beat(one, 'a', 2), [2, 2])
 
   one.clock.aheadMs += 25 * 3_600_000
-  const { end } = one.held
+  const { end } = one.hosted
   assert.deepEqual(await beat(one, 'b', 0), [3, 2])
   await one.clock.pass(0)
-  assert.ok(one.held.start > end, 'the records of the joins are deleted')
+  assert.ok(one.hosted.start > end, 'the records of the joins are deleted')
   await one.next()
   assert.deepEqual(
     [await beat(one, 'a', 2), await beat(one, 'b', 3)],
@@ -61,8 +61,8 @@ test('share members: outlive their coordinator, also after a rewrite of its log'
 test('share members: a heartbeat without news writes nothing, and tells no partitions', async () => {
   const one = await coordinator()
   await beat(one, 'a', 0)
-  const { end } = one.held
-  assert.deepEqual([await beat(one, 'a', 2), one.held.end], [[2, null], end])
+  const { end } = one.hosted
+  assert.deepEqual([await beat(one, 'a', 2), one.hosted.end], [[2, null], end])
 })
 
 test('share members: a new topic is assigned, and told until the member names its epoch', async () => {

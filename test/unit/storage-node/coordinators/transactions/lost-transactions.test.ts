@@ -37,7 +37,7 @@ async function started() {
     await brokers[Symbol.asyncDispose]()
   }
   return {
-    held: brokers.held(1),
+    hosted: brokers.hosted(1),
     lost: coordinators.lostTransactions,
     shard,
     owner,
@@ -49,32 +49,32 @@ async function started() {
 for (const isCommitted of [true, false])
   test(`lost transactions: one that no coordinator knows waits for an operator's ${isCommitted ? 'commit' : 'abort'}`, async () => {
     await using node = await started()
-    const { held, lost, owner, told } = node
-    appendTo(held, inTransaction('unknown', 0))
-    appendTo(held, inTransaction('under way', 0, owner))
+    const { hosted, lost, owner, told } = node
+    appendTo(hosted, inTransaction('unknown', 0))
+    appendTo(hosted, inTransaction('under way', 0, owner))
 
     await lost.runDueWork()
     assert.deepEqual([told, lost.all], [[], []], 'the transaction may just have ended')
     for (let i = 0; i < 3; i++) await lost.runDueWork()
     assert.deepEqual(told, [7])
     assert.deepEqual(lost.all, [{ topic: 't', partition: 0, producerId: 7, producerEpoch: 0, first: 0 }])
-    assert.equal(held.end, 2, 'no marker is written on a guess')
+    assert.equal(hosted.end, 2, 'no marker is written on a guess')
 
     assert.ok(await lost.decide(lost.all[0]!, isCommitted))
-    assert.equal(held.lastStableOffset, 1, 'up to the transaction that is under way')
-    assert.deepEqual(await visibleKeys(held.log), isCommitted ? ['unknown'] : [])
+    assert.equal(hosted.lastStableOffset, 1, 'up to the transaction that is under way')
+    assert.deepEqual(await visibleKeys(hosted.log), isCommitted ? ['unknown'] : [])
     assert.deepEqual(lost.all, [])
   })
 
 test('lost transactions: the coordinator gives the outcome if the producer has an epoch for each transaction', async () => {
   await using node = await started()
-  const { held, lost, shard, owner, told } = node
-  appendTo(held, inTransaction('account', 0, owner))
-  held.log.replicate(await lostMarker(1, held.replica.epoch))
+  const { hosted, lost, shard, owner, told } = node
+  appendTo(hosted, inTransaction('account', 0, owner))
+  hosted.log.replicate(await lostMarker(1, hosted.replica.epoch))
   await shard.endWithEpoch('billing', owner, true)
   await until(
     () => 'the marker is committed',
-    () => held.highWatermark === 3,
+    () => hosted.highWatermark === 3,
   )
   assert.equal(lost.all.length, 1)
 
@@ -82,5 +82,5 @@ test('lost transactions: the coordinator gives the outcome if the producer has a
     await lost.runDueWork()
     await new Promise(resolve => setImmediate(resolve))
   }
-  assert.deepEqual([await visibleKeys(held.log), told], [['account'], []])
+  assert.deepEqual([await visibleKeys(hosted.log), told], [['account'], []])
 })

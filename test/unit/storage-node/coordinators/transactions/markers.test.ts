@@ -22,10 +22,10 @@ test('the end of a transaction that is lost with a leader is told to the next on
   for (const brokerId of [1, 2, 3]) await start(brokers, brokerId)
   const producer = { producerId: 7, producerEpoch: 0 }
   const written = { timestamp: 0, producer, baseSequence: 0, attributes: TRANSACTIONAL }
-  appendTo(brokers.held(1), batchWith([{ key: null, value: null }], written))
+  appendTo(brokers.hosted(1), batchWith([{ key: null, value: null }], written))
   await until(
     () => 'both have the record',
-    () => brokers.held(2).highWatermark === 1,
+    () => brokers.hosted(2).highWatermark === 1,
   )
 
   const { promise: isOver, resolve: leaderIsGone } = Promise.withResolvers<void>()
@@ -37,13 +37,13 @@ test('the end of a transaction that is lost with a leader is told to the next on
   const sending = new MarkerSender(brokers.broker(3), nodeClock).send(marker, partitions, () => false)
   await until(
     () => 'the first leader has the end, alone',
-    () => brokers.held(1).durableEnd === 2,
+    () => brokers.hosted(1).durableEnd === 2,
   )
-  assert.deepEqual([brokers.held(1).lastStableOffset, brokers.held(2).lastStableOffset], [0, 0])
+  assert.deepEqual([brokers.hosted(1).lastStableOffset, brokers.hosted(2).lastStableOffset], [0, 0])
   await brokers.stop(1)
   leaderIsGone()
   await sending
-  const [, batch] = await contentOf(brokers.held(2).log)
+  const [, batch] = await contentOf(brokers.hosted(2).log)
   assert.deepEqual(readMarker(batch!), marker)
-  assert.equal(brokers.held(2).lastStableOffset, 2)
+  assert.equal(brokers.hosted(2).lastStableOffset, 2)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EndMarker } from '../../../../../src/shared/protocol/kafka/end-marker.ts'
-import { HeldPartition } from '../../../../../src/storage-node/broker/held-partition.ts'
+import { HostedPartition } from '../../../../../src/storage-node/broker/hosted-partition.ts'
 import { ProducerIds } from '../../../../../src/storage-node/coordinators/producer-ids.ts'
 import { CoordinatorLog } from '../../../../../src/storage-node/coordinators/runtime/coordinator-log.ts'
 import type { MarkerSender } from '../../../../../src/storage-node/coordinators/transactions/marker-sender.ts'
@@ -22,15 +22,15 @@ const PARTITIONS = new Map([['t', new Set([0])]])
 /** Nodes that lead a partition of `__transaction_state` one after the other. The records of the partition are real. */
 class Coordinators {
   readonly #machine: Machine
-  readonly #held: HeldPartition
+  readonly #hosted: HostedPartition
   readonly #clock = new FakeClock()
   readonly #producerIds = new ProducerIds(async () => ({ first: 8, count: 1 }))
   /** Markers that were sent to partitions. */
   readonly markers: EndMarker[] = []
 
-  private constructor(machine: Machine, held: HeldPartition) {
+  private constructor(machine: Machine, hosted: HostedPartition) {
     this.#machine = machine
-    this.#held = held
+    this.#hosted = hosted
   }
 
   static async start(): Promise<Coordinators> {
@@ -44,13 +44,13 @@ class Coordinators {
       truncated: () => {},
       damaged: () => {},
     }
-    return new Coordinators(machine, new HeldPartition(parts, machine.image.partition(0), null))
+    return new Coordinators(machine, new HostedPartition(parts, machine.image.partition(0), null))
   }
 
   #log() {
     const { image } = this.#machine
-    this.#held.follow(image.partition(0), image, true, 0)
-    return new CoordinatorLog(this.#held, TRANSACTION_CODEC, this.#clock)
+    this.#hosted.follow(image.partition(0), image, true, 0)
+    return new CoordinatorLog(this.#hosted, TRANSACTION_CODEC, this.#clock)
   }
 
   async keep(transaction: Transaction): Promise<void> {

@@ -45,10 +45,10 @@ test('partitions that are written to together join the transaction together', as
 test('a producer that has its next epoch already waits for the end of the transaction before', async () => {
   await using brokers = new Brokers(new Machine().withBrokers(1))
   const marker = { ...PRODUCER, coordinatorEpoch: 0, isCommitted: true }
-  const { check, led } = await start(brokers, () => appendTo(led(0).held, markerBatch(marker, 0)))
+  const { check, led } = await start(brokers, () => appendTo(led(0).hosted, markerBatch(marker, 0)))
   const producer = { ...PRODUCER, producerEpoch: 0 }
   const written = { timestamp: 0, producer, baseSequence: 0, attributes: TRANSACTIONAL }
-  appendTo(led(0).held, batchWith([{ key: null, value: null }], written))
+  appendTo(led(0).hosted, batchWith([{ key: null, value: null }], written))
   const begin = (addsPartition: boolean) => check.begin(led(0), { ...PRODUCER, addsPartition })
   assert.equal(await begin(false), KAFKA_ERRORS.INVALID_PRODUCER_EPOCH)
   assert.equal(await begin(true), KAFKA_ERRORS.NONE)
@@ -65,7 +65,7 @@ test('a transaction that ends while its coordinator is asked gets no more record
   ] as const) {
     await using brokers = new Brokers(new Machine().withBrokers(1))
     const marker = { producerId: 7, producerEpoch: markerEpoch, coordinatorEpoch: 0, isCommitted: true }
-    const { check, led } = await start(brokers, () => appendTo(led(0).held, markerBatch(marker, 0)))
+    const { check, led } = await start(brokers, () => appendTo(led(0).hosted, markerBatch(marker, 0)))
     assert.equal(await check.begin(led(0), { ...PRODUCER, addsPartition }), expected)
   }
 })

@@ -3,11 +3,11 @@ import { type TestContext, test } from 'node:test'
 import { SCHEDULE_HEADERS } from 'dmq-wire/kafka/schedule-headers'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { SCHEDULES_KEEP_STATE } from '../../../../../src/shared/metadata/features.ts'
-import { scheduleTopicConfig } from '../../../../../src/shared/metadata/schedule-topic.ts'
+import { queueLogConfig } from '../../../../../src/shared/metadata/schedule-topic.ts'
 import { TimesByQueue } from '../../../../../src/storage-node/attempts/job-times.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/batch-cache.ts'
-import { LedSchedule } from '../../../../../src/storage-node/jobs/leader/led-schedule.ts'
-import { ScheduleLeader } from '../../../../../src/storage-node/jobs/log/schedule-leader.ts'
+import { LedQueueLog } from '../../../../../src/storage-node/jobs/leader/led-queue-log.ts'
+import { QueueLogLeader } from '../../../../../src/storage-node/jobs/log/queue-log-leader.ts'
 import { RecentRecords } from '../../../../../src/storage-node/jobs/store/recent-records.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
@@ -22,10 +22,10 @@ async function start(t: TestContext) {
   const brokers = new Brokers(machine.withBrokers(1, 2))
   t.after(() => brokers[Symbol.asyncDispose]())
   brokers.createTopic('target')
-  brokers.createTopic('t', 1, scheduleTopicConfig('target'))
+  brokers.createTopic('t', 1, queueLogConfig('target'))
   for (const id of [1, 2]) await brokers.start(id)
   const cache = new BatchCache(nodeClock, 2 ** 20)
-  const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), { bytes: cache, slices: cache })
+  const schedule = new QueueLogLeader(brokers.broker(1), brokers.hosted(1), { bytes: cache, slices: cache })
   await schedule.loading
   return { brokers, schedule }
 }
@@ -33,7 +33,7 @@ async function start(t: TestContext) {
 test('a target that is deleted during a round is a fault of the schedule, which keeps its job', async t => {
   const { brokers, schedule } = await start(t)
   const none = () => assert.fail('there is no target')
-  const led = new LedSchedule(schedule, {
+  const led = new LedQueueLog(schedule, {
     broker: brokers.broker(1),
     target: { send: none, newProducerId: none },
     renew() {},

@@ -7,7 +7,7 @@ import type { KeyRules } from '../../../../../src/storage-node/jobs/rules/keys/l
 import {
   isOverQuota,
   needsKeptTurns,
-  readingRoomOf,
+  readCapacityOf,
   refillOf,
   runsLow,
 } from '../../../../../src/storage-node/jobs/rules/keys/parking.ts'
@@ -211,7 +211,7 @@ test('a key is parked in a fair queue or behind a limit, and not where its backl
 test('reading pauses by the keys that could begin in a fair queue, and else by the jobs', () => {
   const open = { openKeys: 10, openTakenIn: 1_000 }
   assert.deepEqual(
-    [readingRoomOf({ ...PLAIN, isFair: true }, open, 1_000), readingRoomOf(PLAIN, open, 1_000)],
+    [readCapacityOf({ ...PLAIN, isFair: true }, open, 1_000), readCapacityOf(PLAIN, open, 1_000)],
     [9_990, 0],
   )
 })

@@ -16,11 +16,11 @@ async function leaderWith(...batchBytes: readonly number[]): Promise<Brokers> {
   brokers.createTopic('t', batchBytes.length, {}, [1])
   await brokers.start(1)
   for (const [partition, bytes] of batchBytes.entries()) {
-    const held = brokers.held(1, 't', partition)
-    appendTo(held, batchOf({ payload: Buffer.alloc(bytes - BATCH_HEADER_BYTES) }))
+    const hosted = brokers.hosted(1, 't', partition)
+    appendTo(hosted, batchOf({ payload: Buffer.alloc(bytes - BATCH_HEADER_BYTES) }))
     await until(
       () => 'the records are committed',
-      () => held.highWatermark === held.end,
+      () => hosted.highWatermark === hosted.end,
     )
   }
   return brokers

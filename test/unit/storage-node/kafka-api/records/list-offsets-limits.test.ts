@@ -16,12 +16,12 @@ for (const [mib, offset, what] of [
     await using brokers = new Brokers(new Machine().withBrokers(1))
     brokers.createTopic('t', 1, {}, [1])
     await brokers.start(1)
-    const held = brokers.held(1)
+    const hosted = brokers.hosted(1)
     const large = { ...record('', 'a', TIME), value: Buffer.alloc(mib * 2 ** 20) }
-    appendTo(held, batch([large, record('v', 'b', TIME + 1)], { codec: CODECS.zstd }))
+    appendTo(hosted, batch([large, record('v', 'b', TIME + 1)], { codec: CODECS.zstd }))
     await until(
       () => 'the records are committed',
-      () => held.highWatermark === held.end,
+      () => hosted.highWatermark === hosted.end,
     )
     assert.deepEqual(await new Client(brokers.broker(1)).offsetAt(TIME + 1), [KAFKA_ERRORS.NONE, offset])
   })

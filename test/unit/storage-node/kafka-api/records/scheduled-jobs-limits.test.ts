@@ -9,7 +9,7 @@ const { MESSAGE_TOO_LARGE, NONE } = KAFKA_ERRORS
 
 async function errorCodeOf(records: Buffer): Promise<number> {
   const schedules = {
-    loaded: async () => ({ schedule: { statuses: { table: { size: 0 } } } }),
+    loaded: async () => ({ queueLog: { statuses: { table: { size: 0 } } } }),
     capacityOf: () => 1_000_000,
   }
   const admitted = { records, header: headerOf(records), logAppendTimeMs: -1 }

@@ -26,7 +26,7 @@ export function Steps({ queue: groupId, status }: Props): VNode {
     params: { groupId },
     body: { steps: nameOfStatus(status) },
   })
-  // A job that begins anew may have as many steps as before.
+  // A job that begins again may have as many steps as before.
   const { data, error } = useRead(request, 'never', status.stepCount! + status.starts)
   return (
     <>

@@ -1,7 +1,7 @@
 /** Returns the name of the topic in which the scheduled jobs of a queue wait. */
-export function scheduleNameOf(queue: string): string {
+export function queueLogNameOf(queue: string): string {
   return `${queue}.scheduled`
 }
 
 /** The name of a dead-letter queue begins with this, unless the cluster has another prefix. */
-export const USUAL_LETTER_PREFIX = 'dlq.'
+export const DEFAULT_DEAD_LETTER_PREFIX = 'dlq.'

@@ -1,5 +1,5 @@
 import {
-  type HeldSuspects,
+  type LockedSuspects,
   NO_LIMIT,
   NO_SUSPECTS,
   type SuspectLimit,
@@ -14,7 +14,7 @@ import type { Transaction, Written } from '../store/transaction.ts'
 /** A new leader keeps each lock for this long at least, so that its worker can find that leader. */
 const TAKE_OVER_MS = 5_000
 
-export type HeldLock = {
+export type ActiveLock = {
   readonly id: string
   readonly keyHash: number
   readonly lock: number
@@ -29,16 +29,16 @@ export type HeldLock = {
   call: string | null
 }
 
-/** The locks of one schedule. Their statuses have them, and this finds them without a read. */
-export class HeldLocks {
+/** The locks of one queue log. Their statuses have them, and this finds them without a read. */
+export class ActiveLocks {
   isLoaded = false
   readonly #store: Store
   /** By the ids of their jobs. */
-  readonly #all = new Map<string, HeldLock>()
-  readonly #byRequest = new Map<string, Set<HeldLock>>()
-  readonly #suspects = new Set<HeldLock>()
+  readonly #all = new Map<string, ActiveLock>()
+  readonly #byRequest = new Map<string, Set<ActiveLock>>()
+  readonly #suspects = new Set<ActiveLock>()
   /** The locks of removed jobs, by their numbers. Their workers may still run, so they count towards the limits. */
-  readonly #dropped = new Map<number, HeldLock>()
+  readonly #dropped = new Map<number, ActiveLock>()
 
   constructor(store: Store) {
     this.#store = store
@@ -55,7 +55,7 @@ export class HeldLocks {
     for (const { ms, ...own } of dropped.filter(one => one !== undefined))
       this.#drop({ ...own, msMax: ms, id: '', request: '', startedAt: 0, suspectLimit: null, call: null })
     for (const status of all)
-      if (status !== undefined) this.#note(status.id, status, store.schedule.now + TAKE_OVER_MS)
+      if (status !== undefined) this.#note(status.id, status, store.queueLog.now + TAKE_OVER_MS)
     this.isLoaded = true
   }
 
@@ -65,7 +65,7 @@ export class HeldLocks {
 
   /** Does something with each job whose lock is meant. */
   async change(
-    isMeant: (held: HeldLock) => boolean,
+    isMeant: (held: ActiveLock) => boolean,
     act: (transaction: Transaction, status: Status) => void,
   ): Promise<void> {
     if (!this.isLoaded) await this.loaded()
@@ -87,7 +87,7 @@ export class HeldLocks {
     return this.#dropped.size
   }
 
-  get all(): IteratorObject<HeldLock> {
+  get all(): IteratorObject<ActiveLock> {
     return this.#all.values()
   }
 
@@ -97,15 +97,15 @@ export class HeldLocks {
       .reduce((sum, { suspectLimit }) => sum + Number(suspectLimit !== NO_LIMIT), 0)
   }
 
-  get(id: string): HeldLock | undefined {
+  get(id: string): ActiveLock | undefined {
     return this.#all.get(id)
   }
 
-  ofRequest(worker: string, request: string): HeldLock[] {
+  ofRequest(worker: string, request: string): ActiveLock[] {
     return request === '' ? [] : [...(this.#byRequest.get(requestName(worker, request)) ?? [])]
   }
 
-  suspectsOf(worker: string): HeldSuspects {
+  suspectsOf(worker: string): LockedSuspects {
     let held = NO_SUSPECTS
     for (const one of this.#suspects)
       if (one.worker === worker) held = together(held, { count: 1, limit: one.suspectLimit! })
@@ -122,7 +122,7 @@ export class HeldLocks {
     for (const [id, status] of statuses) this.#note(id, status, 0)
   }
 
-  #drop(held: HeldLock): void {
+  #drop(held: ActiveLock): void {
     if (this.#dropped.has(held.lock)) return
     this.#dropped.set(held.lock, held)
     this.#store.keys.runsOn(held.keyHash, 1)
@@ -137,7 +137,7 @@ export class HeldLocks {
     }
     if (before !== undefined) this.#forget(before)
     if (claim === undefined) return
-    const held: HeldLock = {
+    const held: ActiveLock = {
       id,
       keyHash: status!.keyHash ?? 0,
       lock: claim.lock,
@@ -155,7 +155,7 @@ export class HeldLocks {
     if (held.suspectLimit !== null) this.#suspects.add(held)
   }
 
-  #forget(held: HeldLock): void {
+  #forget(held: ActiveLock): void {
     const name = requestName(held.worker, held.request)
     const ofRequest = this.#byRequest.get(name)
     if (ofRequest?.delete(held) && ofRequest.size === 0) this.#byRequest.delete(name)
@@ -164,7 +164,7 @@ export class HeldLocks {
   }
 
   /** Forgets the locks of removed jobs whose workers have ended them, or have had the time for that. Returns whether there was any. */
-  endDropped(isOver: (held: HeldLock) => boolean): boolean {
+  endDropped(isOver: (held: ActiveLock) => boolean): boolean {
     const before = this.#dropped.size
     for (const held of this.#dropped.values())
       if (isOver(held) && this.#dropped.delete(held.lock)) {

@@ -1,18 +1,22 @@
 import type { Exposition } from '../shared/base/exposition.ts'
-import { Strangers, strangerName } from '../shared/base/strangers.ts'
+import { ForeignNodes, foreignNodeName } from '../shared/base/foreign-nodes.ts'
 import type { Clock } from '../shared/io/clock.ts'
 import type { Log } from './log/logger.ts'
 
-/** Returns the list of strangers of a node, which logs each of them once. */
-export function loggedStrangers(log: Log, clock: Clock, onFirstRefusal: () => void = () => {}): Strangers {
-  return new Strangers(
+/** Returns the list of foreign nodes of a node, which logs each of them once. */
+export function loggedForeignNodes(
+  log: Log,
+  clock: Clock,
+  onFirstRefusal: () => void = () => {},
+): ForeignNodes {
+  return new ForeignNodes(
     () => clock.epoch(),
     stranger => {
       const { kind, id, url, reason } = stranger
       log(
         'error',
         'stranger.refused',
-        `refused ${strangerName(stranger)}: ${reason}. dmq explain says what to do`,
+        `refused ${foreignNodeName(stranger)}: ${reason}. dmq explain says what to do`,
         { kind, nodeId: id, url },
       )
       onFirstRefusal()
@@ -20,7 +24,7 @@ export function loggedStrangers(log: Log, clock: Clock, onFirstRefusal: () => vo
   )
 }
 
-export function strangerMetrics(scrape: Exposition, strangers: Strangers): void {
+export function foreignNodeMetrics(scrape: Exposition, strangers: ForeignNodes): void {
   scrape.gauge(
     {
       name: 'dmq_strangers',

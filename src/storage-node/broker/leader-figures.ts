@@ -1,4 +1,4 @@
-import { type HeldPartition, heldOf } from './held-partition.ts'
+import { type HostedPartition, hostedOf } from './hosted-partition.ts'
 import type { LocalPartition } from './local-partition.ts'
 
 export type Figures = {
@@ -14,7 +14,9 @@ export type Figures = {
 
 type Seen = {
   readonly epoch: number
+  /** The log start offset. */
   readonly start: number
+  /** The high watermark, up to which the records were counted. */
   readonly end: number
   readonly bytes: number
   readonly records: number | null
@@ -22,9 +24,9 @@ type Seen = {
 
 const LAST_TIME = 8.64e15
 
-/** Adds up what the partitions of a topic hold. A partition is counted anew only when it has changed. */
-export class LedFigures {
-  readonly #seen = new WeakMap<HeldPartition, Seen>()
+/** Adds up what the partitions of a topic hold. A partition is counted again only when it has changed. */
+export class LeaderFigures {
+  readonly #seen = new WeakMap<HostedPartition, Seen>()
   /** By topic id. */
   readonly #written = new Map<string, number>()
   readonly #readBytes = new Map<string, number>()
@@ -42,11 +44,11 @@ export class LedFigures {
     let bytes = 0
     let newest = -1
     let records: number | null = 0
-    for (const held of led.map(heldOf)) {
-      const count = held.hasLog ? await this.#count(held) : 0
+    for (const hosted of led.map(hostedOf)) {
+      const count = hosted.hasLog ? await this.#count(hosted) : 0
       records = records === null || count === null ? null : records + count
-      bytes += held.bytes
-      const time = held.newestTime === null ? -1 : lastWriteOf(held, held.newestTime)
+      bytes += hosted.bytes
+      const time = hosted.newestTime === null ? -1 : lastWriteOf(hosted, hosted.newestTime)
       if (time <= LAST_TIME) newest = Math.max(newest, time)
     }
     const written = this.#written.get(topicId) ?? 0
@@ -60,28 +62,28 @@ export class LedFigures {
       for (const topicId of counters.keys()) if (!exists(topicId)) counters.delete(topicId)
   }
 
-  async #count(held: HeldPartition): Promise<number | null> {
-    const seen = this.#seen.get(held)
-    const { topicId, start, highWatermark: end, bytes } = held
-    const { epoch, epochStart } = held.replica
+  async #count(hosted: HostedPartition): Promise<number | null> {
+    const seen = this.#seen.get(hosted)
+    const { topicId, start, highWatermark: end, bytes } = hosted
+    const { epoch, epochStart } = hosted.replica
     const isSame = seen?.start === start && seen.end === end && seen.bytes === bytes && seen.records !== null
     if (isSame && seen.epoch === epoch) return seen.records
 
     const noted = { epoch, start, end, bytes, records: null }
-    this.#seen.set(held, noted)
+    this.#seen.set(hosted, noted)
     // Before this epoch another node may have led, and has counted.
     const from = seen?.epoch === epoch ? seen.end : epochStart
     const [records, added] = await Promise.all([
-      held.countRecords(),
-      end > from ? held.countRecords(from) : 0,
+      hosted.countRecords(),
+      end > from ? hosted.countRecords(from) : 0,
     ])
     if (end > from) this.#written.set(topicId, (this.#written.get(topicId) ?? 0) + (added ?? end - from))
-    if (this.#seen.get(held) === noted) this.#seen.set(held, { ...noted, records })
+    if (this.#seen.get(hosted) === noted) this.#seen.set(hosted, { ...noted, records })
     return records
   }
 }
 
 /** Returns when the last record has come. A producer may have given it any timestamp, so that counts only where its arrival is not known. */
-export function lastWriteOf(held: Pick<LocalPartition, 'end' | 'arrivalOf'>, timestamp: number): number {
-  return Math.round(held.arrivalOf(held.end - 1) ?? timestamp)
+export function lastWriteOf(hosted: Pick<LocalPartition, 'end' | 'arrivalOf'>, timestamp: number): number {
+  return Math.round(hosted.arrivalOf(hosted.end - 1) ?? timestamp)
 }

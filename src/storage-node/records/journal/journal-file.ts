@@ -6,8 +6,8 @@ import type { JournalStart } from './journal.ts'
 import { PAYLOAD_BYTES, SECTOR_BYTES, stampSectors } from './sectors.ts'
 
 /**
- * The journal is a row of files, its *parts*. A part has all its space before use, so nothing is allocated while
- * producers wait.
+ * The journal is a sequence of files. A journal file has all its space before use, so nothing is allocated
+ * while producers wait.
  *
  * ```
  *  0  8 bytes  magic, which ends with the format
@@ -17,29 +17,29 @@ import { PAYLOAD_BYTES, SECTOR_BYTES, stampSectors } from './sectors.ts'
  * 512          frames, up to the first zero; from format 2 on in stamped sectors (sectors.ts)
  * ```
  */
-export const PART_HEADER_BYTES = SECTOR_BYTES
+export const FILE_HEADER_BYTES = SECTOR_BYTES
 const MAGIC = 'DMQJRNL'
 export const PART_FORMAT = 2
 const CHECKED = 24
 
-export type PartHeader = {
+export type JournalFileHeader = {
   readonly format: number
   readonly sequence: number
   readonly firstFrame: number
 }
 
-export function partName(sequence: number): string {
+export function journalFileName(sequence: number): string {
   return `${String(sequence).padStart(10, '0')}.journal`
 }
 
-/** Returns the sequence of a part; null: the name is not that of a part. */
+/** Returns the sequence of a journal file; null: the name is not that of a journal file. */
 export function sequenceOf(name: string): number | null {
   const [, digits] = /^(\d{10})\.journal$/.exec(name) ?? []
   return digits === undefined ? null : Number(digits)
 }
 
-export function encodeHeader({ format, sequence, firstFrame }: PartHeader): Buffer {
-  const bytes = Buffer.alloc(PART_HEADER_BYTES)
+export function encodeHeader({ format, sequence, firstFrame }: JournalFileHeader): Buffer {
+  const bytes = Buffer.alloc(FILE_HEADER_BYTES)
   bytes.write(`${MAGIC}${format}`)
   writeU64(bytes, sequence, 8)
   writeU64(bytes, firstFrame, 16)
@@ -47,9 +47,9 @@ export function encodeHeader({ format, sequence, firstFrame }: PartHeader): Buff
   return bytes
 }
 
-/** Returns null if the part begins with something else. */
-export function decodeHeader(part: Buffer): PartHeader | null {
-  const isOurs = part.length >= PART_HEADER_BYTES && part.toString('latin1', 0, MAGIC.length) === MAGIC
+/** Returns null if the journal file begins with something else. */
+export function decodeHeader(part: Buffer): JournalFileHeader | null {
+  const isOurs = part.length >= FILE_HEADER_BYTES && part.toString('latin1', 0, MAGIC.length) === MAGIC
   if (!isOurs || part.readUInt32LE(CHECKED) !== crc32(part.subarray(0, CHECKED))) return null
   const format = Number(part.toString('latin1', MAGIC.length, 8))
   return { format, sequence: readU64(part, 8), firstFrame: readU64(part, 16) }
@@ -57,19 +57,22 @@ export function decodeHeader(part: Buffer): PartHeader | null {
 
 /** Returns the size of a file that has space for so many bytes of frames. */
 export function fileBytesFor(frameBytes: number): number {
-  const bytes = PART_HEADER_BYTES + Math.ceil(frameBytes / PAYLOAD_BYTES) * SECTOR_BYTES
+  const bytes = FILE_HEADER_BYTES + Math.ceil(frameBytes / PAYLOAD_BYTES) * SECTOR_BYTES
   return bytes < BLOCK_BYTES ? bytes : Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES
 }
 
-/** Writes frames to a part, each durably. It writes whole blocks, so it keeps what the last block has already. */
-export class PartWriter {
+/**
+ * Writes frames to a journal file, each durably. It writes whole blocks, so it keeps what the last block has
+ * already.
+ */
+export class JournalFileWriter {
   readonly sequence: number
   readonly file: AsyncFile
   readonly fileBytes: number
   readonly #salt: number
   readonly #header: Buffer
   readonly #blockBytes: number
-  /** Bytes of frames in the part, and those of them that are in the last block. */
+  /** Bytes of frames in the journal file, and those of them that are in the last block. */
   #end = 0
   readonly #lastBlock: Buffer
 
@@ -114,9 +117,9 @@ export class PartWriter {
 
   /** Returns for the block with this byte of the frames: its position in the file, and its first byte of frames. */
   #blockOf(at: number): [position: number, from: number] {
-    const inFile = PART_HEADER_BYTES + Math.floor(at / PAYLOAD_BYTES) * SECTOR_BYTES
+    const inFile = FILE_HEADER_BYTES + Math.floor(at / PAYLOAD_BYTES) * SECTOR_BYTES
     const position = inFile - (inFile % this.#blockBytes)
-    return [position, (Math.max(0, position - PART_HEADER_BYTES) / SECTOR_BYTES) * PAYLOAD_BYTES]
+    return [position, (Math.max(0, position - FILE_HEADER_BYTES) / SECTOR_BYTES) * PAYLOAD_BYTES]
   }
 
   #fileEnd(end: number): number {

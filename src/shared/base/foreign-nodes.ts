@@ -13,7 +13,7 @@ export type Sender = {
 }
 
 /** A process that has the cluster key and the id of a node, and is not that node: most often a copy of its disk. */
-export type Stranger = Pick<Sender, 'kind' | 'id' | 'url'> & {
+export type ForeignNode = Pick<Sender, 'kind' | 'id' | 'url'> & {
   /** Set if it belongs to another cluster. */
   readonly otherClusterId?: string
   readonly reason: string
@@ -21,20 +21,20 @@ export type Stranger = Pick<Sender, 'kind' | 'id' | 'url'> & {
   readonly since: number
 }
 
-/** A stranger that has not called for this long is gone. */
+/** A foreign node that has not called for this long is gone. */
 const FORGOTTEN_MS = 5 * 60_000
-export const STRANGERS_MAX = 8
+export const FOREIGN_NODES_MAX = 8
 
-type Sighting = { readonly stranger: Stranger; incarnationId: string | null; at: number }
+type Sighting = { readonly stranger: ForeignNode; incarnationId: string | null; at: number }
 
-/** The strangers that a node has refused lately, for its log, its metrics and `dmq explain`. */
-export class Strangers {
+/** The foreign nodes that a node has refused lately, for its log, its metrics and `dmq explain`. */
+export class ForeignNodes {
   readonly #now: () => number
-  readonly #onFirstRefusal: (stranger: Stranger) => void
-  /** By node and address, so that a copy which restarts again and again is one stranger. */
+  readonly #onFirstRefusal: (stranger: ForeignNode) => void
+  /** By node and address, so that a copy which restarts again and again is one foreign node. */
   readonly #sightings = new Map<string, Sighting>()
 
-  constructor(now: () => number, onFirstRefusal: (stranger: Stranger) => void) {
+  constructor(now: () => number, onFirstRefusal: (stranger: ForeignNode) => void) {
     this.#now = now
     this.#onFirstRefusal = onFirstRefusal
   }
@@ -48,7 +48,7 @@ export class Strangers {
     const key = `${kind} ${id} ${url}`
     const known = this.#sightings.get(key)
     if (known !== undefined) return void Object.assign(known, { incarnationId, at })
-    if (this.#sightings.size >= STRANGERS_MAX) return
+    if (this.#sightings.size >= FOREIGN_NODES_MAX) return
 
     const stranger = {
       kind,
@@ -68,7 +68,7 @@ export class Strangers {
       if (sighting.incarnationId === incarnationId) this.#sightings.delete(key)
   }
 
-  get recent(): Stranger[] {
+  get recent(): ForeignNode[] {
     this.#forgetOld()
     return Array.from(this.#sightings.values(), ({ stranger }) => stranger)
   }
@@ -81,6 +81,6 @@ export class Strangers {
 }
 
 /** Returns a name such as `a process at host:9091 that calls itself metadata node 1`. */
-export function strangerName({ kind, id, url }: Pick<Stranger, 'kind' | 'id' | 'url'>): string {
+export function foreignNodeName({ kind, id, url }: Pick<ForeignNode, 'kind' | 'id' | 'url'>): string {
   return `a process${url === null ? '' : ` at ${withoutScheme(url)}`} that calls itself ${kind} node ${id}`
 }

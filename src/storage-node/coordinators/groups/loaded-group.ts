@@ -13,10 +13,10 @@ export type LoggedGroup = {
 }
 
 /** One group, and what its log says of it. */
-export type KeptGroup = LoggedGroup & { readonly group: Group | ConsumerGroup }
+export type GroupAndOffsets = LoggedGroup & { readonly group: Group | ConsumerGroup }
 
 /** The same, for its coordinator. */
-export type Kept = LoggedGroup & {
+export type LoadedGroup = LoggedGroup & {
   group: Group | ConsumerGroup
   /** Fires when a member may have been silent for too long. */
   timer: Timer | null

@@ -1,30 +1,30 @@
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
-import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { queueLogNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { BatchCache } from '../../delivery/batch-cache.ts'
-import { roomLeft } from '../log/capacity.ts'
+import { capacityLeft } from '../log/capacity.ts'
 import { evictionsOf, type History } from '../log/history-rules.ts'
-import { ScheduleLeader } from '../log/schedule-leader.ts'
+import { QueueLogLeader } from '../log/queue-log-leader.ts'
 import type { ReadCaches } from '../log/single-records.ts'
 import type { StatusTable } from '../rules/table/status-table.ts'
 import { countEvictable } from '../store/history.ts'
 import { RecentRecords } from '../store/recent-records.ts'
 import type { StepLimits } from '../store/step-limits.ts'
 import { countRunnable } from '../workers/next-jobs.ts'
-import { LedSchedule, type LedScheduleParts } from './led-schedule.ts'
+import { LedQueueLog, type LedQueueLogParts } from './led-queue-log.ts'
 
-/** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
+/** A caller does not wait longer for a queue log that is being loaded. It is told so, and asks again. */
 const LOAD_MS_MAX = 1_000
-/** Nor longer than this for room. Then it is refused. */
+/** Nor longer than this for space. Then it is refused. */
 const FREE_CAPACITY_MS = 2_000
 
-/** What all schedules of a node get in the same way. */
-type Wiring = Pick<LedScheduleParts, 'broker' | 'target' | 'oldLetters' | 'times' | 'dispatch' | 'flows'>
+/** What all queue logs of a node get in the same way. */
+type Wiring = Pick<LedQueueLogParts, 'broker' | 'target' | 'oldLetters' | 'times' | 'dispatch' | 'flows'>
 
-export type SchedulesParts = Wiring & {
-  /** Called when completed jobs of a queue were dropped to make room. */
+export type QueueLogsParts = Wiring & {
+  /** Called when completed jobs of a queue were dropped to make space. */
   readonly onEviction?: ((queue: string, count: number) => void) | undefined
   readonly budgets: {
     readonly scheduledMax: number
@@ -36,21 +36,21 @@ export type SchedulesParts = Wiring & {
   }
 }
 
-/** The schedules that this node leads. Each is loaded when the node begins to lead it. */
-export class Schedules {
-  /** The most ids of a schedule that is alone here. Repeating jobs count too. */
+/** The queue logs that this node leads. Each is loaded when the node begins to lead it. */
+export class QueueLogs {
+  /** The most ids of a queue log that is alone here. Repeating jobs count too. */
   readonly jobsMax: number
   readonly #broker: Broker
   readonly #caches: ReadCaches
   readonly #recent: RecentRecords
-  readonly #parts: SchedulesParts
+  readonly #parts: QueueLogsParts
   /** By the id of the topic. */
-  readonly #led = new Map<string, LedSchedule>()
+  readonly #led = new Map<string, LedQueueLog>()
   #stopWatching: (() => void) | null = null
   #isStopped = false
   #freeing: Promise<boolean> | null = null
 
-  constructor(parts: SchedulesParts) {
+  constructor(parts: QueueLogsParts) {
     const { broker, budgets } = parts
     this.#parts = parts
     this.jobsMax = budgets.scheduledMax
@@ -63,29 +63,29 @@ export class Schedules {
     }
   }
 
-  get all(): Iterable<LedSchedule> {
+  get all(): Iterable<LedQueueLog> {
     return this.#led.values()
   }
 
-  /** For how many more ids the node has room, beside its reserve. It may be negative. */
+  /** For how many more ids the node has space, beside its reserve. It may be negative. */
   get capacity(): number {
     let rest = this.jobsMax
-    for (const { schedule } of this.#led.values()) rest -= schedule.size
+    for (const { queueLog } of this.#led.values()) rest -= queueLog.size
     return rest
   }
 
-  capacityOf(schedule: ScheduleLeader): number {
-    return Math.max(0, this.#balanceOf(schedule))
+  capacityOf(queueLog: QueueLogLeader): number {
+    return Math.max(0, this.#balanceOf(queueLog))
   }
 
-  #balanceOf({ size }: ScheduleLeader): number {
-    return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.capacity - size))
+  #balanceOf({ size }: QueueLogLeader): number {
+    return capacityLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.capacity - size))
   }
 
-  /** If a schedule lacks room for so many ids, the schedules here first drop finished jobs. */
-  async freeCapacity(schedule: ScheduleLeader, ids: number): Promise<void> {
+  /** If a queue log lacks space for so many ids, the queue logs here first drop finished jobs. */
+  async freeCapacity(queueLog: QueueLogLeader, ids: number): Promise<void> {
     const { clock } = this.#broker
-    const lacking = (): number => ids - this.#balanceOf(schedule)
+    const lacking = (): number => ids - this.#balanceOf(queueLog)
     const end = clock.monotonic() + timeoutOf(clock, FREE_CAPACITY_MS)
     while (ids > 0 && lacking() > 0 && clock.monotonic() < end) {
       this.#freeing ??= this.#free(lacking).finally(() => {
@@ -107,69 +107,69 @@ export class Schedules {
     let all = 0
     for (const { owner, count } of evictionsOf([...this.all].map(historyOf), this.jobsMax)) {
       const dropped = (await owner.led.queue?.history.evict(count, lacking)) ?? 0
-      if (dropped > 0) this.#parts.onEviction?.(owner.led.schedule.targetName, dropped)
+      if (dropped > 0) this.#parts.onEviction?.(owner.led.queueLog.targetName, dropped)
       all += dropped
     }
     return all
   }
 
-  /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
-  of(held: LocalPartition): LedSchedule | null {
-    const known = this.#led.get(held.topicId)
-    const isWanted = this.#isWanted(held)
-    if (isWanted && known?.schedule.held === held && known.schedule.isOurs) return known
+  /** Returns the scheduler of a partition, which may still be loading. Null: it is no queue log that this node runs. */
+  of(hosted: LocalPartition): LedQueueLog | null {
+    const known = this.#led.get(hosted.topicId)
+    const isWanted = this.#isWanted(hosted)
+    if (isWanted && known?.queueLog.hosted === hosted && known.queueLog.isOurs) return known
     known?.stop()
-    this.#led.delete(held.topicId)
+    this.#led.delete(hosted.topicId)
     if (!isWanted) return null
 
     const { budgets } = this.#parts
-    const schedule = new ScheduleLeader(this.#broker, held, this.#caches, budgets.recordsPerIndex)
-    const led: LedSchedule = new LedSchedule(schedule, {
+    const queueLog = new QueueLogLeader(this.#broker, hosted, this.#caches, budgets.recordsPerIndex)
+    const led: LedQueueLog = new LedQueueLog(queueLog, {
       ...this.#parts,
-      renew: () => this.#led.get(held.topicId) === led && void this.of(held),
-      capacity: () => this.#balanceOf(schedule),
+      renew: () => this.#led.get(hosted.topicId) === led && void this.of(hosted),
+      capacity: () => this.#balanceOf(queueLog),
       passingRows: () =>
         [...this.all].reduce(
-          (sum, one) => sum + passingRowsOf(one.schedule.statuses.table),
-          this.capacityOf(schedule),
+          (sum, one) => sum + passingRowsOf(one.queueLog.statuses.table),
+          this.capacityOf(queueLog),
         ),
       spareRows: budgets.spareRows,
       steps: budgets.steps,
       checksInvariants: budgets.checksInvariants,
       recent: this.#recent,
-      freeCapacity: rows => this.freeCapacity(schedule, rows),
+      freeCapacity: rows => this.freeCapacity(queueLog, rows),
     })
-    this.#led.set(held.topicId, led)
+    this.#led.set(hosted.topicId, led)
     this.#watchMetadata()
     return led
   }
 
-  /** A schedule that is being copied delivers nothing: its source still does. */
+  /** A queue log that is being copied delivers nothing: its source still does. */
   #isWanted({ topicId, isLeader }: LocalPartition): boolean {
     const topic = isLeader && !this.#isStopped ? this.#broker.clusterView.image.topicById(topicId) : undefined
     return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
   }
 
   /** The same, when it is loaded. Null too if that takes long. */
-  async loaded(held: LocalPartition): Promise<LedSchedule | null> {
-    const led = this.of(held)
+  async loaded(hosted: LocalPartition): Promise<LedQueueLog | null> {
+    const led = this.of(hosted)
     if (led === null) return null
-    const { schedule } = led
-    if (!schedule.isLoaded) await within(schedule.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
-    return schedule.isLoaded && schedule.isOurs ? led : null
+    const { queueLog } = led
+    if (!queueLog.isLoaded) await within(queueLog.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
+    return queueLog.isLoaded && queueLog.isOurs ? led : null
   }
 
   #watchMetadata(): void {
     this.#stopWatching ??= this.#broker.whenMetadata(changedGroups => {
       this.#stopWatching = null
-      // New topics and the configs of groups end no schedule.
+      // New topics and the configs of groups end no queue log.
       if (changedGroups === null)
-        for (const { schedule } of [...this.#led.values()])
-          this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)?.metadataChanged()
+        for (const { queueLog } of [...this.#led.values()])
+          this.of(this.#broker.hosted(queueLog.hosted.topicId, 0) ?? queueLog.hosted)?.metadataChanged()
       else
         for (const group of changedGroups) {
-          const schedule = this.#broker.clusterView.image.topic(scheduleNameOf(group))
-          this.#led.get(schedule?.id ?? '')?.metadataChanged()
+          const queueLog = this.#broker.clusterView.image.topic(queueLogNameOf(group))
+          this.#led.get(queueLog?.id ?? '')?.metadataChanged()
         }
       if (this.#led.size > 0) this.#watchMetadata()
     })
@@ -187,8 +187,8 @@ export class Schedules {
   }
 }
 
-function historyOf(led: LedSchedule): History & { readonly led: LedSchedule } {
-  const { size, statuses } = led.schedule
+function historyOf(led: LedQueueLog): History & { readonly led: LedQueueLog } {
+  const { size, statuses } = led.queueLog
   return {
     led,
     size,

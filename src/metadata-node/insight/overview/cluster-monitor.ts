@@ -36,7 +36,7 @@ type AtController = {
 }
 
 /** What a metadata node knows of the whole cluster beyond its metadata: figures, elections, and what the controller has heard. */
-export class Lookout {
+export class ClusterMonitor {
   readonly survey: Survey
   readonly elections = new Elections()
   readonly #context: NodeParts

@@ -60,13 +60,13 @@ export type Follower = { hasMore(): void }
 
 /** Copies the records of a partition from its leader. */
 export type Fetcher = {
-  follow(held: HeldPartition): void
-  forget(held: HeldPartition): void
+  follow(hosted: HostedPartition): void
+  forget(hosted: HostedPartition): void
   /** Called when all records that the partition has received are durable. */
-  synced(held: HeldPartition): void
+  synced(hosted: HostedPartition): void
 }
 
-export type HeldPartitionParts = {
+export type HostedPartitionParts = {
   readonly records: Records
   readonly brokerId: number
   /** Clock by which followers lag. */
@@ -76,20 +76,20 @@ export type HeldPartitionParts = {
   /** Called when the log was truncated to where it is the same as its leader's. */
   readonly truncated: () => void
   /** Called when records on the disk are damaged. */
-  readonly damaged: (held: HeldPartition, reason: string) => void
+  readonly damaged: (hosted: HostedPartition, reason: string) => void
   /** Called when the replica begins to lead, stops leading, or learns that more is committed. */
-  readonly observer?: ((held: HeldPartition) => void) | undefined
+  readonly observer?: ((hosted: HostedPartition) => void) | undefined
 }
 
 /**
- * A replica on this node: its state, its log, and the callers that wait for something to happen to it. Other rooms
+ * A replica on this node: its state, its log, and the callers that wait for something to happen to it. Other modules
  * see it as a {@link LocalPartition}.
  */
-export class HeldPartition implements LocalPartition, LogEnds {
+export class HostedPartition implements LocalPartition, LogEnds {
   readonly topicId: string
   readonly id: number
   readonly replica: Replica
-  readonly #parts: HeldPartitionParts
+  readonly #parts: HostedPartitionParts
   #log: PartitionLog | null = null
   /** Configuration of the topic. */
   #config: Topic['config'] = {}
@@ -115,7 +115,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
   #missedReads: MissedReads | null = null
 
   /** `log` null: there has been no record yet. */
-  constructor(parts: HeldPartitionParts, partition: Partition, log: PartitionLog | null) {
+  constructor(parts: HostedPartitionParts, partition: Partition, log: PartitionLog | null) {
     this.#parts = parts
     this.topicId = partition.topicId
     this.id = partition.id
@@ -123,7 +123,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     if (log !== null) this.#take(log)
   }
 
-  /** The log, for the upkeep in this room: replication, cleanup and repair. It is created when the first record comes. */
+  /** The log, for the upkeep in this module: replication, cleanup and repair. It is created when the first record comes. */
   get log(): PartitionLog {
     return this.#log ?? this.#take(this.#parts.records.create(this.topicId, this.id))
   }
@@ -169,10 +169,12 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return this.#log !== null
   }
 
+  /** The log start offset. With tiered storage it may be lower than {@link localStart}. */
   get start(): number {
     return this.#log?.logStart ?? 0
   }
 
+  /** The local log start offset: the first offset on this disk. */
   get localStart(): number {
     return this.#log?.start ?? 0
   }
@@ -191,6 +193,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return this.#log?.durableStart ?? 0
   }
 
+  /** The log end offset: the offset after the last record that was appended, durable or not. */
   get end(): number {
     return this.#log?.end ?? 0
   }
@@ -591,7 +594,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return this.#parts.records.evictBefore(this.log, offset)
   }
 
-  /** Empties the log, and begins it anew at this offset: the leader may have no records before it. */
+  /** Empties the log, and begins it again at this offset: the leader may have no records before it. */
   beginAt(offset: number): Promise<void> {
     const { records } = this.#parts
     return this.#alone(async () => {
@@ -616,8 +619,8 @@ function wakeAll(readers: Set<() => void>): void {
   for (const wake of all) wake()
 }
 
-/** Returns the replica behind a partition that another room has handed back. */
-export function heldOf(partition: LocalPartition): HeldPartition {
-  assert(partition instanceof HeldPartition, 'every local partition comes from this room')
+/** Returns the replica behind a partition that another module has handed back. */
+export function hostedOf(partition: LocalPartition): HostedPartition {
+  assert(partition instanceof HostedPartition, 'every local partition comes from this room')
   return partition
 }

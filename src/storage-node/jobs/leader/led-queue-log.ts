@@ -7,9 +7,9 @@ import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { Rounds } from '../../delayed-records/rounds.ts'
 import { TargetWriter } from '../../delayed-records/target-writer.ts'
+import { BackgroundTask, LOOK_MS } from '../log/background-task.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
-import { LOOK_MS, Routine } from '../log/routine.ts'
-import type { ScheduleLeader } from '../log/schedule-leader.ts'
+import type { QueueLogLeader } from '../log/queue-log-leader.ts'
 import { migrateLog } from '../migration/migrate-log.ts'
 import type { Named } from '../repeating/repeating-jobs.ts'
 import { RepeatingJobs } from '../repeating/repeating-jobs.ts'
@@ -25,50 +25,50 @@ const RETRY_MS = 200
 /** A caller waits no longer for the migration of a log. It is told so, and asks again. */
 const MIGRATION_MS = 1_000
 
-export type LedScheduleParts = JobLeaderParts &
+export type LedQueueLogParts = JobLeaderParts &
   StoreParts & {
     /** Called when the table does not follow the log any more, as after the marker of a transaction. */
     readonly renew: () => void
   }
 
-/** Runs one schedule: it begins a round whenever records are due, and starts the queue whose log it is. */
-export class LedSchedule {
-  readonly schedule: ScheduleLeader
+/** Runs one queue log: it begins a round whenever records are due, and starts the queue whose log it is. */
+export class LedQueueLog {
+  readonly queueLog: QueueLogLeader
   readonly repeating: RepeatingJobs
   readonly rounds: Rounds
   /** Null: it is no queue's log, or that is not migrated far enough to serve. */
   queue: JobLeader | null = null
   #error: string | null = null
   readonly #broker: Broker
-  readonly #parts: LedScheduleParts
+  readonly #parts: LedQueueLogParts
   readonly #writer: TargetWriter
-  readonly #deliveries: Routine
-  /** A repeating job has room for one extra run that is not added yet. */
+  readonly #deliveries: BackgroundTask
+  /** A repeating job has space for one extra run that is not added yet. */
   readonly #extraRuns = new Semaphore(1)
   #store: Store | null = null
 
-  constructor(schedule: ScheduleLeader, parts: LedScheduleParts) {
+  constructor(queueLog: QueueLogLeader, parts: LedQueueLogParts) {
     const { broker, target } = parts
     this.#parts = parts
-    this.schedule = schedule
+    this.queueLog = queueLog
     this.#broker = broker
-    this.repeating = new RepeatingJobs(schedule)
+    this.repeating = new RepeatingJobs(queueLog)
     this.#writer = new TargetWriter(broker, target)
     this.rounds = new Rounds({
       broker,
-      schedule,
+      queueLog,
       writer: this.#writer,
       repeating: this.repeating,
       queue: () => this.queue,
     })
-    this.#deliveries = new Routine(
+    this.#deliveries = new BackgroundTask(
       broker.expiryClock,
       () => this.#deliverAll(),
       () => this.#scheduleNextRound(),
     )
-    schedule.onJobs = () => this.#scheduleNextRound()
+    queueLog.onJobs = () => this.#scheduleNextRound()
     // A queue has work to do, also if nobody asks.
-    void schedule.loading.then(() => this.metadataChanged())
+    void queueLog.loading.then(() => this.metadataChanged())
   }
 
   /** Why due jobs cannot run, or why the queue does not serve yet; null: all is well. */
@@ -77,13 +77,13 @@ export class LedSchedule {
   }
 
   get #awaitsMigration(): boolean {
-    return this.queue === null && this.schedule.isLoaded && this.schedule.isOurs && this.schedule.isOfQueue
+    return this.queue === null && this.queueLog.isLoaded && this.queueLog.isOurs && this.queueLog.isOfQueue
   }
 
   metadataChanged(): void {
-    if (this.queue !== null && !this.schedule.isOfQueue) {
+    if (this.queue !== null && !this.queueLog.isOfQueue) {
       // Its queue is deleted, and the log is kept. A later queue with its name begins with a new leader.
-      this.schedule.close()
+      this.queueLog.close()
       return this.#parts.renew()
     }
     this.queue?.metadataChanged()
@@ -99,7 +99,7 @@ export class LedSchedule {
 
   /** Runs between two rounds, which would change the records that it migrates. */
   async #startQueue(): Promise<void> {
-    this.#store ??= new Store(this.schedule, this.#parts)
+    this.#store ??= new Store(this.queueLog, this.#parts)
     const store = this.#store
     const { topics } = this.#parts.dispatch
     try {
@@ -127,14 +127,14 @@ export class LedSchedule {
 
   stop(): void {
     this.queue?.stop()
-    this.schedule.close()
+    this.queueLog.close()
     this.#deliveries.stop()
   }
 
   get #firstDue(): number {
     return Math.min(
-      this.schedule.jobs.firstDue,
-      this.queue === null ? Number.POSITIVE_INFINITY : this.schedule.repeats.firstDue,
+      this.queueLog.jobs.firstDue,
+      this.queue === null ? Number.POSITIVE_INFINITY : this.queueLog.repeats.firstDue,
     )
   }
 
@@ -144,25 +144,25 @@ export class LedSchedule {
   }
 
   #scheduleNextRound(): void {
-    if (!this.schedule.isOurs) return this.#parts.renew()
+    if (!this.queueLog.isOurs) return this.#parts.renew()
     if (this.#awaitsMigration) return this.#deliveries.runWithin(RETRY_MS)
     const due = this.#firstDue
-    if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return
+    if (due === Number.POSITIVE_INFINITY || !this.queueLog.isLoaded) return
     const ms = Math.min(
       LOOK_MS,
-      Math.max(due - this.schedule.now, this.#error === null ? ROUND_MS : RETRY_MS),
+      Math.max(due - this.queueLog.now, this.#error === null ? ROUND_MS : RETRY_MS),
     )
     this.#deliveries.runWithin(ms)
   }
 
   async #deliverAll(): Promise<void> {
-    const { schedule } = this
+    const { queueLog } = this
     if (this.#awaitsMigration) await this.#startQueue()
     if (this.#awaitsMigration) return
     // Jobs that become due meanwhile wait for the next timer. The clock may also be set back.
-    const now = this.schedule.now
-    if (schedule.isOurs) schedule.followStart()
-    while (schedule.isOurs && this.#firstDue <= Math.min(now, schedule.now)) {
+    const now = this.queueLog.now
+    if (queueLog.isOurs) queueLog.followStart()
+    while (queueLog.isOurs && this.#firstDue <= Math.min(now, queueLog.now)) {
       this.#error = await this.rounds.run()
       if (this.#error !== null) return
       await nextTurn(this.#broker.clock)

@@ -1,4 +1,4 @@
-/** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
+/** What any node asks the leader of a queue log for its clients. The node that asks has checked the rights. */
 
 import { DELAY_MS_MAX } from 'dmq-wire/base/due-time'
 import { bytesOf } from 'dmq-wire/rest/record-line'
@@ -16,18 +16,18 @@ import { repeatKeyOf } from '../log/own-records.ts'
 import { handOverRecords } from '../migration/old-own-records.ts'
 import { moveReservation } from '../store/changes/reservations.ts'
 import { reschedule } from '../store/changes/scheduled-ids.ts'
-import type { LedSchedule } from './led-schedule.ts'
+import type { LedQueueLog } from './led-queue-log.ts'
 import { listRepeats } from './list-repeats.ts'
-import type { Schedules } from './schedules.ts'
+import type { QueueLogs } from './queue-logs.ts'
 import { show } from './show-schedule.ts'
 
-export function serveSchedules(broker: Broker, schedules: Schedules): void {
-  const ledOf = async (topicId: string): Promise<LedSchedule | null> => {
+export function serveQueueLogs(broker: Broker, queueLogs: QueueLogs): void {
+  const ledOf = async (topicId: string): Promise<LedQueueLog | null> => {
     const partition = broker.led(broker.clusterView.image.topicById(topicId), 0)
-    return 'refused' in partition ? null : schedules.loaded(partition.held)
+    return 'refused' in partition ? null : queueLogs.loaded(partition.hosted)
   }
   /** Null too if its queue does not serve. */
-  const queueLogOf = async (topicId: string): Promise<LedSchedule | null> => {
+  const queueLogOf = async (topicId: string): Promise<LedQueueLog | null> => {
     const led = await ledOf(topicId)
     return (await led?.migrated()) ? led : null
   }
@@ -35,30 +35,30 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   broker.peers.serve(messages.showSchedule, async request => {
     const led = await ledOf(request.topicId)
     await led?.migrated()
-    return { schedule: led && (await show(led, request, schedules.capacityOf(led.schedule) === 0)) }
+    return { schedule: led && (await show(led, request, queueLogs.capacityOf(led.queueLog) === 0)) }
   })
   broker.peers.serve(messages.moveScheduledJob, async request => {
     const led = broker.writeFault === null ? await ledOf(request.topicId) : null
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
     const dueAt = Math.min(request.dueAt, Math.floor(broker.expiryClock.epoch()) + DELAY_MS_MAX)
     const result = led === null ? UNKNOWN : await move(led, { ...request, dueAt })
-    return { result, version: led?.schedule.held.highWatermark ?? 0 }
+    return { result, version: led?.queueLog.hosted.highWatermark ?? 0 }
   })
-  /** Resolves with a function that tells the room of a schedule, when finished jobs have given theirs back. */
-  async function roomFor({ schedule }: LedSchedule, keys: readonly Buffer[]): Promise<() => number> {
-    if (schedules.capacityOf(schedule) < keys.length)
-      await schedules.freeCapacity(
-        schedule,
-        keys.filter(key => schedule.find(idHash(key)) === undefined).length,
+  /** Resolves with a function that tells the space of a queue log, when finished jobs have given theirs back. */
+  async function capacityFor({ queueLog }: LedQueueLog, keys: readonly Buffer[]): Promise<() => number> {
+    if (queueLogs.capacityOf(queueLog) < keys.length)
+      await queueLogs.freeCapacity(
+        queueLog,
+        keys.filter(key => queueLog.find(idHash(key)) === undefined).length,
       )
-    return () => schedules.capacityOf(schedule)
+    return () => queueLogs.capacityOf(queueLog)
   }
   broker.peers.serve(messages.changeRepeat, async request => {
     const led = await queueLogOf(request.topicId)
     if (led === null) return { result: UNKNOWN, version: 0 } as const
     const keys = request.change.action === 'define' ? [repeatKeyOf(request.name)] : []
-    const result = await changeRepeat(led, request, await roomFor(led, keys))
-    return { result, version: led.schedule.held.highWatermark }
+    const result = await changeRepeat(led, request, await capacityFor(led, keys))
+    return { result, version: led.queueLog.hosted.highWatermark }
   })
   broker.peers.serve(messages.pauseRepeat, async ({ topicId, change, ...request }) => {
     const led = await queueLogOf(topicId)
@@ -66,7 +66,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
       { name: request.name, version: request.version },
       change.action === 'pause',
     )
-    return { result: result ?? UNKNOWN, version: led?.schedule.held.highWatermark ?? 0 }
+    return { result: result ?? UNKNOWN, version: led?.queueLog.hosted.highWatermark ?? 0 }
   })
   broker.peers.serve(messages.listRepeats, async request => {
     const led = await queueLogOf(request.topicId)
@@ -74,16 +74,16 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   })
   broker.peers.serve(messages.cancelAllJobs, async ({ topicId }) => {
     const led = await ledOf(topicId)
-    return (led && (await cancelAll(led.schedule, broker.clock))) ?? false
+    return (led && (await cancelAll(led.queueLog, broker.clock))) ?? false
   })
   broker.peers.serve(messages.handOverRecords, async request => {
     const led = await ledOf(request.topicId)
-    return { page: led && (await handOverRecords(led.schedule, request)) }
+    return { page: led && (await handOverRecords(led.queueLog, request)) }
   })
 }
 
 function changeRepeat(
-  led: LedSchedule,
+  led: LedQueueLog,
   { change, ...request }: RequestIn<typeof messages.changeRepeat>,
   capacityOf: () => number,
 ): Promise<RepeatResult> {
@@ -100,29 +100,29 @@ function changeRepeat(
 }
 
 async function move(
-  led: LedSchedule,
+  led: LedQueueLog,
   { id, dueAt, version = -1 }: RequestIn<typeof messages.moveScheduledJob>,
 ): Promise<(typeof MOVE_RESULTS)[number]> {
-  const { schedule } = led
+  const { queueLog } = led
   const hash = idHash(id)
-  const isChanged = (): boolean => version >= 0 && (schedule.jobs.get(hash)?.offset ?? -1) >= version
-  if (isChanged()) return (await schedule.committed()) ? 'changed' : UNKNOWN
+  const isChanged = (): boolean => version >= 0 && (queueLog.jobs.get(hash)?.offset ?? -1) >= version
+  if (isChanged()) return (await queueLog.committed()) ? 'changed' : UNKNOWN
   // A leader that was replaced must not call a job missing that its successor has taken.
-  if ((await schedule.prove()) === null) return UNKNOWN
-  const job = schedule.jobs.get(hash)
+  if ((await queueLog.prove()) === null) return UNKNOWN
+  const job = queueLog.jobs.get(hash)
   if (job === undefined) {
     const store = (await led.migrated())?.store
-    if (store === undefined) return schedule.isOfQueue ? UNKNOWN : 'missing'
+    if (store === undefined) return queueLog.isOfQueue ? UNKNOWN : 'missing'
     return reschedule(store, id.toString(), dueAt, version)
   }
   if (isChanged()) return UNKNOWN
-  const record = await schedule.recordAt(job.offset)
-  if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
-  if (record === 'gone' || schedule.pending.hasJob(job.offset)) return 'missing'
+  const record = await queueLog.recordAt(job.offset)
+  if (record === null || queueLog.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
+  if (record === 'gone' || queueLog.pending.hasJob(job.offset)) return 'missing'
 
-  if (!schedule.append([movedTo(record, dueAt)])) return UNKNOWN
-  schedule.onJobs()
+  if (!queueLog.append([movedTo(record, dueAt)])) return UNKNOWN
+  queueLog.onJobs()
   const reserving = led.queue?.store.write(own => moveReservation(own, `${id}`, dueAt - job.due))
   if (reserving !== undefined) await unlessNotReady(reserving, undefined)
-  return (await schedule.committed()) ? 'moved' : UNKNOWN
+  return (await queueLog.committed()) ? 'moved' : UNKNOWN
 }

@@ -6,12 +6,12 @@ const RETRY_MS = 200
 export const LOOK_MS = 1_000
 
 /** It may resolve with the milliseconds until it is due again. */
-export type RoutineWork = () => Promise<number> | Promise<void>
+export type TaskWork = () => Promise<number> | Promise<void>
 
 /** Work that runs when it is asked to, and when it has said so itself, but never twice at a time. */
-export class Routine {
+export class BackgroundTask {
   readonly #clock: Clock
-  readonly #work: RoutineWork
+  readonly #work: TaskWork
   readonly #onTimer: (() => void) | undefined
   #running: Promise<void> | null = null
   #queued: Promise<void> | null = null
@@ -19,7 +19,7 @@ export class Routine {
   #isStopped = false
 
   /** `onTimer` may set the next timer before the work has ended: a clock that a test moves waits only for work that its timers begin. */
-  constructor(clock: Clock, work: RoutineWork, onTimer?: () => void) {
+  constructor(clock: Clock, work: TaskWork, onTimer?: () => void) {
     this.#onTimer = onTimer
     this.#clock = clock
     this.#work = work

@@ -25,7 +25,7 @@ const INTERVAL_MS_MAX = 24 * 3_600_000
 
 type Options = CompactedLimits & { readonly keepMs: number; readonly tell: (note: string) => void }
 
-export class ScheduleCompaction {
+export class QueueLogCompaction {
   readonly #store: BackupStore
   readonly #pages: FilePages
   readonly #options: Options

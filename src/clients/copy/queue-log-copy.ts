@@ -3,8 +3,8 @@ import { sleep } from '../../shared/io/clock.ts'
 import { isOutputOf } from '../../shared/metadata/queue-outputs.ts'
 import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { QUEUE_OUTPUTS, QUEUE_TOPIC } from '../../shared/metadata/topic-config.ts'
+import type { BackupRepairer } from './backup-repairer.ts'
 import { nameOf, type Source, type Target } from './ends.ts'
-import type { Mender } from './mender.ts'
 import type { CopyOptions } from './options.ts'
 import type { Outages } from './outages.ts'
 import type { PartitionCopy } from './partition-copy.ts'
@@ -19,7 +19,7 @@ type Parts = {
   readonly target: Target
   readonly planner: Planner
   readonly outages: Outages
-  readonly mender: Mender
+  readonly repairer: BackupRepairer
   readonly options: CopyOptions
   /** Looks at the source again. */
   readonly look: () => Promise<void>
@@ -44,7 +44,7 @@ type Progress = {
  * What a schedule needs beyond other topics. Its tombstones say which jobs are gone, so two things must hold whenever the copy
  * ends: it has no tombstone of a job that the copy of the target lacks, and no job whose tombstone it can no longer get.
  */
-export class ScheduleCopy {
+export class QueueLogCopy {
   readonly #parts: Parts
   readonly #all = new WeakMap<PartitionCopy, Progress>()
 
@@ -54,7 +54,7 @@ export class ScheduleCopy {
 
   get #schedules(): { topic: PlannedTopic; copy: PartitionCopy; progress: Progress }[] {
     const { planner, options } = this.#parts
-    return planner.topics.filter(isSchedule).map(topic => {
+    return planner.topics.filter(isQueueLog).map(topic => {
       const copy = topic.partitions[0]!
       if (!this.#all.has(copy))
         this.#all.set(copy, {
@@ -79,7 +79,7 @@ export class ScheduleCopy {
     const outputs = facts.config[QUEUE_OUTPUTS]
       ? planner.topics.filter(one => one !== own && isOutputOf(facts.config, one.source.name))
       : []
-    return [...(own === undefined ? [] : [own]), ...outputs].filter(one => !isSchedule(one))
+    return [...(own === undefined ? [] : [own]), ...outputs].filter(one => !isQueueLog(one))
   }
 
   /** To be called after each look at the source, before anything is copied. */
@@ -173,7 +173,7 @@ export class ScheduleCopy {
 
   /** A cluster's copy is left to its user to delete. A backup cannot lose just one topic, so it is read again from the source. */
   async dropGoneJobs(): Promise<void> {
-    const { target, mender } = this.#parts
+    const { target, repairer } = this.#parts
     for (const { topic, copy, progress } of this.#schedules.filter(({ copy }) => copy.isWhole)) {
       // A purge writes no tombstones: it moves the start of the log.
       const { start, end } = copy.source
@@ -181,8 +181,8 @@ export class ScheduleCopy {
         if ((copy.start ?? start) < start)
           copy.stop(`the source has purged jobs that the copy has. ${anew(copy)}`)
       } else if (!progress.isRenewed && this.#isOutdated(topic, copy)) {
-        if (await mender.renew(copy, end)) Object.assign(progress, { isRenewed: true, start })
-      } else if (progress.start < start && (await mender.renew(copy, start))) progress.start = start
+        if (await repairer.renew(copy, end)) Object.assign(progress, { isRenewed: true, start })
+      } else if (progress.start < start && (await repairer.renew(copy, start))) progress.start = start
     }
   }
 }
@@ -191,6 +191,6 @@ function anew({ into }: PartitionCopy): string {
   return `To copy it again, run at the target: ${commandLine('topic delete', [into], { '--yes': true })}. Then run this again`
 }
 
-function isSchedule({ facts }: PlannedTopic): boolean {
+function isQueueLog({ facts }: PlannedTopic): boolean {
   return scheduleTargetOf(facts) !== null
 }

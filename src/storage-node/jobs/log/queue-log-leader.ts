@@ -41,7 +41,7 @@ const REPAIR_MS = 1_000
 const PROOF: KeyAndValue = { key: RESERVED_ID, value: null }
 const TABLE_NAMES: readonly TableName[] = ['jobs', 'markers', 'repeats']
 
-/** What a record of a schedule does to its id. `due` null: it cancels the job. `table` left out: a job. */
+/** What a record of a queue log does to its id. `due` null: it cancels the job. `table` left out: a job. */
 export type Entry = {
   readonly id: IdHash
   readonly due: number | null
@@ -50,11 +50,11 @@ export type Entry = {
 export type TableEntry = DueJob & { readonly table: TableName }
 
 /**
- * A schedule at its leader, in one leader epoch. Its table follows the log to its very end: each append here changes it in
+ * A queue log at its leader, in one leader epoch. Its table follows the log to its very end: each append here changes it in
  * the same turn. So the leader knows at any moment whether an id has a newer record.
  */
-export class ScheduleLeader {
-  readonly held: LocalPartition
+export class QueueLogLeader {
+  readonly hosted: LocalPartition
   /** An id is in one of the three at most. `own-records.ts` explains the markers. */
   readonly jobs = new DueTable()
   readonly markers = new DueTable()
@@ -81,23 +81,30 @@ export class ScheduleLeader {
   /** The wait that the requests of one batch share. */
   #commit: { readonly end: number; readonly promise: Promise<boolean> } | null = null
 
-  constructor(broker: Broker, held: LocalPartition, caches: ReadCaches, recordsPerIndex = RECORDS_PER_INDEX) {
+  constructor(
+    broker: Broker,
+    hosted: LocalPartition,
+    caches: ReadCaches,
+    recordsPerIndex = RECORDS_PER_INDEX,
+  ) {
     this.recordsPerIndex = recordsPerIndex
-    this.#indexedAt = held.start
-    this.held = held
+    this.#indexedAt = hosted.start
+    this.hosted = hosted
     this.#broker = broker
-    this.#source = new RecordReader(held, caches.bytes, false)
-    this.#single = new SingleRecords(held, caches)
-    this.#leaderEpoch = held.leaderEpoch
-    this.#start = held.start
-    this.#end = held.end
+    this.#source = new RecordReader(hosted, caches.bytes, false)
+    this.#single = new SingleRecords(hosted, caches)
+    this.#leaderEpoch = hosted.leaderEpoch
+    this.#start = hosted.start
+    this.#end = hosted.end
     this.loading = this.#load()
   }
 
-  /** False too if a record has got into the log on another way, as one that was judged before the topic became a schedule. */
+  /** False too if a record has got into the log on another way, as one that was judged before the topic became a queue log. */
   get isOurs(): boolean {
-    const { held } = this
-    return !this.#isOver && held.isLeader && held.leaderEpoch === this.#leaderEpoch && held.end === this.#end
+    const { hosted } = this
+    return (
+      !this.#isOver && hosted.isLeader && hosted.leaderEpoch === this.#leaderEpoch && hosted.end === this.#end
+    )
   }
 
   /** The number of all ids. */
@@ -111,7 +118,7 @@ export class ScheduleLeader {
   }
 
   get targetName(): string {
-    const topic = this.#broker.clusterView.image.topicById(this.held.topicId)
+    const topic = this.#broker.clusterView.image.topicById(this.hosted.topicId)
     return scheduleTargetOf(topic ?? { config: {} }) ?? ''
   }
 
@@ -119,12 +126,12 @@ export class ScheduleLeader {
   /** False also if its target is mistyped, or it is an ordinary topic with forged jobs that has been given a target. */
   get isOfQueue(): boolean {
     const { image } = this.#broker.clusterView
-    return logOfQueue(image, this.targetName)?.id === this.held.topicId
+    return logOfQueue(image, this.targetName)?.id === this.hosted.topicId
   }
 
   /** True if a record that is appended now can be committed. */
   get isWritable(): boolean {
-    return this.isOurs && this.held.isCommitting && this.#broker.writeFault === null
+    return this.isOurs && this.hosted.isCommitting && this.#broker.writeFault === null
   }
 
   /** The earlier of this node's time and the controller's: one wrong clock must not deliver everything, or free every id. */
@@ -153,7 +160,7 @@ export class ScheduleLeader {
   }
 
   async #load(): Promise<void> {
-    if (!(await new Promise<boolean>(resolve => this.held.whenCommitted(this.#end, resolve)))) return
+    if (!(await new Promise<boolean>(resolve => this.hosted.whenCommitted(this.#end, resolve)))) return
     const index = await this.#lastIndex()
     if (index !== null) this.#indexedAt = index.offset
     let count = 0
@@ -180,7 +187,7 @@ export class ScheduleLeader {
     const { snapshot } = this.statuses
     if (snapshot === null) return this.#indexedAt
     // Compaction may have dropped the tombstone of a job that the snapshot still has.
-    if (snapshot.from < this.#start || this.held.deleteHorizon > snapshot.from) return this.#start
+    if (snapshot.from < this.#start || this.hosted.deleteHorizon > snapshot.from) return this.#start
     const isWhole = await this.statuses.restore(async offset => {
       const piece = await this.#pieceAt(offset, 'sequential')
       return piece?.batch == null ? null : (await this.#source.open(piece)).recordAt(offset)
@@ -268,10 +275,10 @@ export class ScheduleLeader {
     })
   }
 
-  /** A copy of the schedule must take its batches. */
+  /** A copy of the queue log must take its batches. */
   get batchBytesMax(): number {
     const { image, brokerId } = this.#broker.clusterView
-    const topic = image.topicById(this.held.topicId)
+    const topic = image.topicById(this.hosted.topicId)
     return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }
 
@@ -291,8 +298,8 @@ export class ScheduleLeader {
 
   /** Forgets the jobs whose records were deleted. */
   followStart(): void {
-    if (this.held.start <= this.#start) return
-    this.#start = this.held.start
+    if (this.hosted.start <= this.#start) return
+    this.#start = this.hosted.start
     for (const table of this.#tables) table.deleteBefore(this.#start)
     this.statuses.table.deleteBefore(this.#start)
   }
@@ -302,7 +309,7 @@ export class ScheduleLeader {
     if (!this.isOurs) return false
     const timestamp = Math.floor(this.#broker.expiryClock.epoch())
     const batch = batchWith(records, { timestamp, attributes: APPEND_TIME })
-    const result = this.held.appendAsLeader(batch, { needsMinIsr: false })
+    const result = this.hosted.appendAsLeader(batch, { needsMinIsr: false })
     if (result.kind !== 'appended') return false
     for (const record of records)
       if ('row' in record) this.statuses.noteRow(this.#end++, record.row)
@@ -347,7 +354,7 @@ export class ScheduleLeader {
   /** Reads the records of these entries, in the order of the log, and waits for their commit if need be. Those that cannot be read now are left out. */
   async recordsOf(entries: readonly DueJob[]): Promise<Map<number, ReadRecord>> {
     const records = new Map<number, ReadRecord>()
-    if (entries.some(({ offset }) => offset >= this.held.highWatermark) && !(await this.committed()))
+    if (entries.some(({ offset }) => offset >= this.hosted.highWatermark) && !(await this.committed()))
       return records
     for (const offset of Float64Array.from(entries, ({ offset }) => offset).sort()) {
       const record = await this.recordAt(offset)
@@ -370,7 +377,7 @@ export class ScheduleLeader {
     }
     const timer = timeouts.timer(timeoutOf(clock, COMMIT_TIMEOUT_MS), () => finish(false))
     this.#commit = commit
-    this.held.whenCommitted(commit.end, finish)
+    this.hosted.whenCommitted(commit.end, finish)
     return promise
   }
 
@@ -399,11 +406,11 @@ export class ScheduleLeader {
   /** Reads a committed record. `gone`: it was deleted. Null: it cannot be read now. */
   async recordAt(offset: number): Promise<ReadRecord | 'gone' | null> {
     const source = this.#source
-    const isUnknown = offset < this.held.highWatermark && source.known(offset) === undefined
+    const isUnknown = offset < this.hosted.highWatermark && source.known(offset) === undefined
     const single = isUnknown ? await this.#single.read(offset) : null
     // The log of a node that leads no more may have other records at these offsets.
     if (single !== null)
-      return this.held.isLeader && this.held.leaderEpoch === this.#leaderEpoch ? single : null
+      return this.hosted.isLeader && this.hosted.leaderEpoch === this.#leaderEpoch ? single : null
     const piece = source.known(offset) ?? (await source.read(offset, 'scattered'))
     if (piece === null) return null
     const opened = piece.batch === null ? null : (piece.opened ?? (await source.open(piece)))

@@ -2,24 +2,26 @@ import { join } from 'node:path'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import { isFull } from '../../../shared/io/descriptors.ts'
 import type { JournalStart } from './journal.ts'
-import { encodeHeader, PART_FORMAT, PartWriter, partName } from './journal-part.ts'
+import { encodeHeader, JournalFileWriter, journalFileName, PART_FORMAT } from './journal-file.ts'
 
 const ZEROS = Buffer.alloc(1024 * 1024)
 /** Files that wait for use. One is enough unless a checkpoint is late. */
 const SPARES_MAX = 2
-/** Names of files that are no parts. Older releases had one, without a number. */
+/** Names of spare files, which are not in the journal. Older releases had one, without a number. */
 const SPARE = /^prepared(\.\d+)?$/
 
 /** `isClean`: it has never held records. */
 type Spare = { readonly path: string; readonly bytes: number; readonly isClean: boolean }
 
-/** The files of the journal. It fills new ones with zeros, and keeps those of old parts to be written over. */
-export class PartFiles {
+/**
+ * The files of the journal. It fills new ones with zeros, and keeps old ones as spares to be written over.
+ */
+export class JournalFiles {
   readonly #disk: AsyncDisk
   readonly #folder: string
   #spares: Spare[] = []
   #preparing: Promise<void> | null = null
-  /** Sizes of the parts whose files may be used again, by their sequences. */
+  /** Sizes of the journal files that may be used again, by their sequences. */
   readonly #reusable = new Map<number, number>()
   #named = 0
 
@@ -81,7 +83,7 @@ export class PartFiles {
    * Takes a file into use: one of `bytesMin` that is ready, or else a new one of `bytes`. It gets its header before
    * its name, and both before any frame.
    */
-  async begin(start: JournalStart, bytesMin: number, bytes: number): Promise<PartWriter> {
+  async begin(start: JournalStart, bytesMin: number, bytes: number): Promise<JournalFileWriter> {
     const spare = await this.#take(bytesMin, bytes)
     const { sequence, frame: firstFrame } = start
     const header = encodeHeader({ format: PART_FORMAT, sequence, firstFrame })
@@ -91,7 +93,7 @@ export class PartFiles {
     })
     try {
       await file.writeDurably(header, 0)
-      await this.#disk.rename(spare.path, join(this.#folder, partName(sequence)))
+      await this.#disk.rename(spare.path, join(this.#folder, journalFileName(sequence)))
       await this.#disk.syncFolder(this.#folder)
     } catch (error) {
       await file.close()
@@ -99,7 +101,7 @@ export class PartFiles {
       throw error
     }
     this.#reusable.set(sequence, spare.bytes)
-    return new PartWriter(file, spare.bytes, header, start)
+    return new JournalFileWriter(file, spare.bytes, header, start)
   }
 
   async #take(bytesMin: number, bytes: number): Promise<Spare> {
@@ -116,9 +118,12 @@ export class PartFiles {
     }
   }
 
-  /** Takes a part out of the journal, durably. Its file is kept if it has about the size that is needed now. */
+  /**
+   * Takes a file out of the journal, durably. It is kept as a spare if it has about the size that is needed
+   * now.
+   */
   async drop(sequence: number, bytesWanted: number): Promise<void> {
-    const path = join(this.#folder, partName(sequence))
+    const path = join(this.#folder, journalFileName(sequence))
     const bytes = this.#reusable.get(sequence)
     const spare =
       bytes !== undefined && 2 * bytes > bytesWanted ? { path: this.#newPath(), bytes, isClean: false } : null
@@ -130,7 +135,7 @@ export class PartFiles {
     else if (spare !== null) await this.#disk.remove(spare.path)
   }
 
-  /** Lets no file that has held records be used again: each is deleted as soon as it is no part any more. */
+  /** Lets no file that has held records be used again: each is deleted as soon as it leaves the journal. */
   async retire(): Promise<void> {
     this.#reusable.clear()
     const used = this.#spares.filter(({ isClean }) => !isClean)

@@ -11,7 +11,7 @@ import { Later } from './patience.ts'
 const CHECK_MS = 3_600_000
 
 /** Has a backup look for damage, and gives it the damaged records again from the source. */
-export class Mender {
+export class BackupRepairer {
   readonly #source: Source
   readonly #target: Target
   readonly #outages: Outages
@@ -41,7 +41,7 @@ export class Mender {
   }
 
   /** Waits with each partition until its last record has been compared, so that no other log's records are mixed in. */
-  async mend(copies: readonly PartitionCopy[]): Promise<void> {
+  async repair(copies: readonly PartitionCopy[]): Promise<void> {
     const { repair } = this.#target
     if (repair === undefined) return
     for (const copy of copies.filter(({ isWhole, needsLook }) => isWhole || needsLook)) {
@@ -49,7 +49,7 @@ export class Mender {
       if (this.#unmended.has(nameOf(place)) || !repair.isDamaged(place)) continue
       const subject = { key: `${copy.topic} ${copy.partition} mend`, text: `${nameOf(copy)} is not fixed` }
       const left = await this.#outages.attempt(subject, () =>
-        repair.mend(place, range => this.#refetch(copy, range)),
+        repair.repair(place, range => this.#refetch(copy, range)),
       )
       if (left !== undefined && left.length > 0) this.#unmended.set(nameOf(place), left)
     }

@@ -9,8 +9,8 @@ import { registryMetrics } from './registry.ts'
 import { tierMetrics } from './tiers.ts'
 import { upkeepMetrics } from './upkeep.ts'
 
-/** Adds the metrics of all rooms of a storage node. */
-export function roomMetrics(
+/** Adds the metrics of all modules of a storage node. */
+export function moduleMetrics(
   scrape: Exposition,
   { broker, health, coordinators, registry, jobs, kafka }: AssembledNode,
   records: Records,

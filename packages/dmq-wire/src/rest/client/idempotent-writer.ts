@@ -1,6 +1,6 @@
 import { linesIn } from '../lines.ts'
 import type { WrittenLine } from '../record-schemas.ts'
-import { isTicketVoid, isUndecided, ticketIn } from '../record-writes.ts'
+import { isTicketVoid, isUndecided, parseIdempotencyToken } from '../record-writes.ts'
 import { type RestAnswer, type RestRequest, requestOf } from '../request.ts'
 import * as routes from '../routes.ts'
 import { RequestFailed } from './request-failed.ts'
@@ -30,7 +30,7 @@ export type WriteOutcome<Result = WrittenLine> = {
 type WriteRoute = typeof routes.writeRecords | typeof routes.relayedWriteRecords
 
 /** Writes lines to one topic, one request at a time. Each has a write ticket, so its repeat at any node is stored once. */
-export class TicketWriter {
+export class IdempotentWriter {
   readonly #topic: string
   readonly #route: WriteRoute
   /** Null: there is none yet. A request without one is not repeated. */
@@ -41,7 +41,7 @@ export class TicketWriter {
     this.#route = route
   }
 
-  get hasTicket(): boolean {
+  get hasIdempotencyToken(): boolean {
     return this.#ticket !== null
   }
 
@@ -55,12 +55,12 @@ export class TicketWriter {
     for (;;) {
       let isSent = false
       try {
-        ticket ??= ticketIn(await failover.ask(this.request('new')))
+        ticket ??= parseIdempotencyToken(await failover.ask(this.request('new')))
         if (body === '') return this.#succeeded(ticket, results, false)
         isSent = true
         failover.mayBeStored?.(true)
         const response = await failover.ask(this.request(ticket, body, !isDoubtful))
-        if (isTicketVoid(response)) return this.#succeeded(ticketIn(response), [], isDoubtful)
+        if (isTicketVoid(response)) return this.#succeeded(parseIdempotencyToken(response), [], isDoubtful)
         const latest = linesIn(routes.writeRecords, response.body)
         // The ticket is for larger batches, so no line was taken. An earlier attempt may have written them all the same.
         if (latest.length === 0 && isDoubtful)
@@ -71,7 +71,7 @@ export class TicketWriter {
         results = latest.map((result, i) => ('offset' in (results[i] ?? {}) ? results[i]! : result))
         const undecided = ticket === null ? undefined : results.find(isUndecided)
         if (undecided === undefined || !('error' in undecided))
-          return this.#succeeded(ticketIn(response), results, isDoubtful)
+          return this.#succeeded(parseIdempotencyToken(response), results, isDoubtful)
         // This node gets nowhere with a leader. Another may.
         failover.moveOn()
         const { code, message } = undecided.error
