@@ -45,6 +45,8 @@ function mayImport(module: string, other: string): boolean {
 
 /** Harmless modules: checksums, encodings and path names do no input or output. */
 const NODE_EVERYWHERE = ['node:zlib', 'node:path', 'node:util', 'node:buffer']
+/** Only clients call it, and it takes no random numbers. */
+const HASHES_KEYS = `${WIRE}rest/key-in-request.ts`
 
 /** The longest first, since a module may lie within another. */
 const MODULES = [...MAY_IMPORT.keys()].sort((a, b) => b.length - a.length)
@@ -162,7 +164,8 @@ test('files, sockets and clocks are reached through io alone', () => {
     /^(src\/(shared\/io|server|testing|clients\/(cli|console)|metadata-node\/raft-log\/sql)|packages\/dmq-(queue|bullmq|wire\/src\/io))\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
-      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && moduleOf(file) === 'shared/security')
+      NODE_EVERYWHERE.includes(name) ||
+      (name === 'node:crypto' && (moduleOf(file) === 'shared/security' || file === HASHES_KEYS))
     const touched = importsOf(file, true).filter(name => world.test(name) && !isAllowed(name))
     assert.deepEqual(touched, [], `${file} imports ${touched}`)
     const code = readFileSync(join(root, file), 'utf8')
