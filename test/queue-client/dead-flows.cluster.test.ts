@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { WaitFor } from '../../packages/dmq-queue/src/handler-errors.ts'
 import { type Queue, Reject } from '../../packages/dmq-queue/src/index.ts'
-import { WaitFor } from '../../packages/dmq-queue/src/verdicts.ts'
 import { isDeadLetterHeader } from '../../src/shared/protocol/kafka/dead-letter.ts'
 import { until } from '../harness/until.ts'
 import { flowScene, untilPhase } from './flow-scene.ts'

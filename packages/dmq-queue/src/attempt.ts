@@ -6,6 +6,7 @@ import { bytesOf } from 'dmq-wire/rest/record-line'
 import { NAME_HEADER } from 'dmq-wire/rest/status-limits'
 import type { Outcome } from './batch.ts'
 import { QueueError } from './errors.ts'
+import { WaitFor } from './handler-errors.ts'
 import { type Codec, textIn, valueIn } from './job-value.ts'
 import { OwnChildren } from './jobs/children.ts'
 import type { JobCalls } from './jobs/job-calls.ts'
@@ -15,7 +16,7 @@ import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
-import { chosenVerdict, type Verdict, WaitFor, withEvents } from './verdicts.ts'
+import { chosenVerdict, type Verdict, withEvents } from './verdicts.ts'
 
 const OWN_HEADERS: readonly string[] = [
   SCHEDULE_HEADERS.id,

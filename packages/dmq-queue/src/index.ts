@@ -2,8 +2,8 @@ import { ClusterConnection } from './connection.ts'
 import type { Connection, ConnectOptions } from './types.ts'
 
 export { QueueError } from './errors.ts'
+export { Reject, Retry, WaitFor } from './handler-errors.ts'
 export type * from './types.ts'
-export { Reject, Retry, WaitFor } from './verdicts.ts'
 
 /**
  * Returns a connection to a cluster. Sockets are opened when they are needed, and idle ones keep no process alive.

@@ -1,8 +1,8 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
+import { WaitFor } from './handler-errors.ts'
 import { listed } from './job-lines.ts'
 import type { AttemptTrace, Handler, Job, SendTrace } from './types.ts'
-import { WaitFor } from './verdicts.ts'
 
 const sends = tracingChannel<object, SendTrace>('dmq.queue.send')
 const attempts = tracingChannel<object, AttemptTrace>('dmq.queue.attempt')

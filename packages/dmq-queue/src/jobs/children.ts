@@ -8,11 +8,11 @@ import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { CHILDREN, checked, shown } from '../checks.ts'
 import { invalid, QueueError } from '../errors.ts'
+import { Reject, Retry } from '../handler-errors.ts'
 import { addOf, checkedJob } from '../job-lines.ts'
 import { type Codec, parsed } from '../job-value.ts'
 import { traceChildren } from '../tracing.ts'
 import type { Child, ChildList, NewChild } from '../types.ts'
-import { Reject, Retry } from '../verdicts.ts'
 import { type JobCalls, throughOutages } from './job-calls.ts'
 
 const FULL_MS = { first: 5_000, max: 300_000 }
