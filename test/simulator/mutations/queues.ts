@@ -75,8 +75,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a worker that knows no undecided receipts takes them for confirmed',
     'rest-api/queues/acknowledge.ts',
-    'throw notConfirmed(group)\n    if (lost === UNKNOWN)',
-    'void 0\n    if (lost === UNKNOWN)',
+    'throw notConfirmed(group)\n    if (ends === UNKNOWN)',
+    'void 0\n    if (ends === UNKNOWN)',
   ),
   mutation(
     'a suspect shares its last attempt with others',
