@@ -63,9 +63,9 @@ function admitJoinRequest(core: Core, envelope: Envelope): boolean {
 /** An empty node joins only the cluster that recorded its very disk. */
 function admitToEmpty(core: Core, envelope: Envelope, clusterId: string): boolean {
   const { toUuid, message } = envelope
-  const { storedClusterId = clusterId } = core.options
-  if (storedClusterId !== clusterId) {
-    const text = `it belongs to cluster ${clusterId}, and this machine holds records of cluster ${storedClusterId}`
+  const { heldClusterId = clusterId } = core.options
+  if (heldClusterId !== clusterId) {
+    const text = `it belongs to cluster ${clusterId}, and this machine holds records of cluster ${heldClusterId}`
     return refuse(core, envelope, 'foreignCluster', text)
   }
   if (message.type === 'joinReply') return toUuid === core.options.uuid

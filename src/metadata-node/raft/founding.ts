@@ -52,7 +52,7 @@ export function awaited(core: Core): number[] {
 export function receiveProbe(core: Core, envelope: Envelope, probe: FoundingProbe): void {
   const { from, fromUuid } = envelope
   forgetReplaced(core, from, fromUuid)
-  const empty = core.clusterId === null && core.options.storedClusterId === undefined
+  const empty = core.clusterId === null && core.options.heldClusterId === undefined
   if (empty && !sameVoters(core, probe.voters)) reportDisagreement(core, from, probe.voters)
   const voters = core.options.configuredVoters
   const recordedUuid = uuidOf(core.configuration, from)
@@ -116,7 +116,7 @@ function foundIfAllAreEmpty(core: Core): void {
   const role = core.role
   if (role.kind !== 'founding' || awaited(core).length > 0 || id !== Math.min(...configuredVoters)) return
   if (core.options.mayFound?.() === false) return heardOfCluster(core)
-  if (core.options.storedClusterId !== undefined || core.now - role.quietSince < quietMs(core)) return
+  if (core.options.heldClusterId !== undefined || core.now - role.quietSince < quietMs(core)) return
 
   const voters = configuredVoters
     .toSorted((a, b) => a - b)

@@ -13,7 +13,7 @@ export type RaftOptions = {
   /** Id of the new cluster, if this node founds one. */
   readonly newClusterId: string
   /** The cluster whose records this node's machine holds. An empty node then founds none, and joins no other. */
-  readonly storedClusterId?: string
+  readonly heldClusterId?: string
   /** Returns false while storage nodes elsewhere may hold the records of a cluster. That time does not count as quiet. Left out: there are none. */
   readonly mayFound?: () => boolean
   /** Left out: members change only when an operator asks. */

@@ -234,7 +234,7 @@ export async function startMetadataServer(
     consensus,
     freeSpace: node.freeSpace,
     electionTimeoutMs: node.electionTimeoutMs,
-    storedClusterId: options.storedClusterId,
+    heldClusterId: options.heldClusterId,
     recordHolder: () => holders.holder,
     faultOf: id => node.faultOf(id),
   }

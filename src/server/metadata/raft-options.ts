@@ -18,7 +18,7 @@ export function raftOptions(
     uuid: identity.directoryUuid,
     configuredVoters: services.metadata.map(service => service.id),
     newClusterId: random.uuid(),
-    ...(options.storedClusterId !== null && { storedClusterId: options.storedClusterId }),
+    ...(options.heldClusterId !== null && { heldClusterId: options.heldClusterId }),
     ...(options.autoJoin === 'true' && {
       autoJoin: { host: self.host, port: self.port, replaceDelayMs: options.voterReplaceDelayMs! },
     }),

@@ -10,7 +10,7 @@ export type ReadinessFacts = {
   readonly consensus: Pick<Consensus, 'status' | 'leadership' | 'configuration' | 'diskIsSlow'>
   readonly freeSpace: Pick<FreeSpaceWatch, 'isLow' | 'freeBytes'>
   readonly electionTimeoutMs: number
-  readonly storedClusterId?: string | null
+  readonly heldClusterId?: string | null
   /** Returns a storage node elsewhere that holds the records of a cluster. */
   readonly recordHolder?: () => RecordHolder | null
   /** Returns why there is no connection to a metadata node. Null: there is one, or it is not known. */
@@ -58,13 +58,13 @@ export function removedText({ index }: Configuration): string {
 export function outsideFault({
   consensus,
   faultOf,
-  storedClusterId,
+  heldClusterId,
   recordHolder,
 }: ReadinessFacts): string | null {
   const status = consensus.status()
   if (status.joining !== null) return status.joining
   if (status.role !== 'FOUNDING') return foundingFault(status, faultOf)
-  if (storedClusterId != null) return heldText(`its machine holds records of cluster ${storedClusterId}`)
+  if (heldClusterId != null) return heldText(`its machine holds records of cluster ${heldClusterId}`)
   const holder = recordHolder?.() ?? null
   const held =
     holder && heldText(`storage node ${holder.brokerId} holds records of cluster ${holder.clusterId}`)

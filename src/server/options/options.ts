@@ -135,7 +135,7 @@ export const OPTIONS = {
     'with auto-join, how long the disk of a voter must be silent before an empty one takes its place',
     { env: 'DMQ_VOTER_REPLACE_DELAY_MS', min: 1_000, max: 86_400_000, default: 60_000 },
   ),
-  storedClusterId: spec(
+  heldClusterId: spec(
     'kraft.held-cluster-id',
     'held-cluster-id',
     'text',

@@ -183,7 +183,7 @@ export class Cluster {
     return {
       ...this.plan.raft,
       ...(replaceDelayMs !== undefined && { autoJoin: { ...addressOf(machine.id), replaceDelayMs } }),
-      ...(machine.holdsRecords && { storedClusterId: this.recorded!.clusterId }),
+      ...(machine.holdsRecords && { heldClusterId: this.recorded!.clusterId }),
       id: machine.id,
       uuid: machine.drive.uuid,
       configuredVoters: this.#configured(machine),

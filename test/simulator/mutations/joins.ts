@@ -37,7 +37,7 @@ export const JOINS_BUGS: readonly Mutation[] = [
     'a machine that holds records founds a cluster',
     'JOIN',
     FOUNDING,
-    'core.options.storedClusterId !== undefined || core.now',
+    'core.options.heldClusterId !== undefined || core.now',
     'core.now',
   ),
 ].map(bug => ({ ...bug, scenario: 'joins' }))

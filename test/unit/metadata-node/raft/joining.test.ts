@@ -219,7 +219,7 @@ describe('no second cluster', () => {
     test(`by three wiped nodes, if the machine of node ${holder} holds records`, () => {
       const cluster = new Cluster(1)
       for (const id of VOTERS)
-        cluster.add(joins(id, { configuredVoters: VOTERS, ...(id === holder && { storedClusterId: 'old' }) }))
+        cluster.add(joins(id, { configuredVoters: VOTERS, ...(id === holder && { heldClusterId: 'old' }) }))
       cluster.run(DELAY_MS)
       assert.deepEqual(
         VOTERS.map(id => cluster.node(id).status.role),
@@ -237,7 +237,7 @@ describe('no second cluster', () => {
 
   test('and a machine with records joins no other', () => {
     const cluster = founded(1)
-    const node = cluster.add(joins(2, { configuredVoters: [1, 2], storedClusterId: 'old' }))
+    const node = cluster.add(joins(2, { configuredVoters: [1, 2], heldClusterId: 'old' }))
     cluster.run(DELAY_MS)
     assert.deepEqual([node.status.clusterId, learnersOf(cluster)], [null, ''])
     assert.match(node.refusals.at(-1)!.text, /holds records of cluster old/)
