@@ -42,7 +42,7 @@ const topics = async (part: string) =>
 test('the log of a queue outlives topic delete, a change of its target, and the same over the protocol of Kafka', async () => {
   const mails = await dmq.createQueue('mails')
   await mails.send('a mail')
-  await refused(/stores the jobs, results .* in \d+ records?\..*--yes/, 'topic', 'delete', 'mails.scheduled')
+  await refused(/stores the jobs, results, .* in \d+ records?\..*--yes/, 'topic', 'delete', 'mails.scheduled')
   await refused(/stores the dead letters of a queue/, 'topic', 'delete', 'dlq.mails')
   await refused(/stores the events of the queue mails/, 'topic', 'delete', 'mails')
   await refused(
