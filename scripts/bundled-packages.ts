@@ -28,7 +28,9 @@ export function licencesOf(folders: readonly string[]): string {
 }
 
 /** Returns them as a CycloneDX document, for the scanners of users. It has no time and no serial number, so each build gives the same bytes. */
-export function billOfMaterials(folders: readonly string[]): object {
+export function billOfMaterials(
+  folders: readonly string[],
+): Record<string, unknown> & { readonly components: { readonly name: string }[] } {
   const componentOf = (folder: string, type: 'application' | 'library') => {
     const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
     return {

@@ -55,10 +55,10 @@ test('packages: what is bundled has its licence and its entry in the package, an
   assert.match(licences, /Copyright 2008 Google Inc/)
   assert.throws(() => licencesOf(['runtime']), /Put that text into scripts.licences/)
 
-  const { components } = billOfMaterials(bundled) as any
+  const { components } = billOfMaterials(bundled)
   const { version } = manifestOf('node_modules/@aws-sdk/client-s3')
   assert.deepEqual(
-    components.find(({ name }: any) => name === '@aws-sdk/client-s3'),
+    components.find(({ name }) => name === '@aws-sdk/client-s3'),
     {
       type: 'library',
       name: '@aws-sdk/client-s3',

@@ -8,9 +8,9 @@ import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HostedPartition, hostedOf } from '../hosted-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import { ownBatches } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 import { recordsOf } from './peer-records.ts'
+import { ownBatches } from './repaired-batches.ts'
 
 const LOOK_MS = 2_000
 

@@ -13,8 +13,8 @@ import type { RecordEvents } from '../events.ts'
 import { type HostedPartition, hostedOf } from '../hosted-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import { awayText } from './away-text.ts'
-import { damagedRanges, isAlike, mended, rangesToRepair } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
+import { damagedRanges, isAlike, rangesToRepair, repairedBatches } from './repaired-batches.ts'
 
 /** One batch covers at most this many offsets. */
 const COVERED_MAX = 2 ** 31 - 1
@@ -93,7 +93,7 @@ export class LostRecords {
   /** Reads a range, with empty batches in the place of lost records. Adds their offsets to `lost`. */
   #salvaged(hosted: HostedPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
     const { log } = hosted
-    return mended(hosted, range, async (lacking, damage) => {
+    return repairedBatches(hosted, range, async (lacking, damage) => {
       // The system has refused the file, so its records may be sound.
       if (!(damage instanceof DamagedRange)) throw damage
       const copies = await this.#fromAnyPeer(hosted, id => this.#parts.peerRecords.same(id, hosted, lacking))

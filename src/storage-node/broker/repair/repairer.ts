@@ -5,8 +5,8 @@ import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HostedPartition } from '../hosted-partition.ts'
-import { hasFilledGap, isAlike, mended, ownBatches, rangesToRepair } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
+import { hasFilledGap, isAlike, ownBatches, rangesToRepair, repairedBatches } from './repaired-batches.ts'
 
 /** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
 const AGAIN_MS_MIN = 5_000
@@ -59,14 +59,14 @@ export class Repairer {
     for (const hosted of this.#due) {
       this.#due.delete(hosted)
       this.#unrepaired.delete(hosted)
-      await this.#parts.rewrites.beforeCompactions(() => this.#mend(hosted))
+      await this.#parts.rewrites.beforeCompactions(() => this.#repairReplica(hosted))
     }
     this.#isWorking = false
 
     this.#tryAgainLater()
   }
 
-  async #mend(hosted: HostedPartition): Promise<void> {
+  async #repairReplica(hosted: HostedPartition): Promise<void> {
     // The replica may have moved away meanwhile.
     if (this.#isStopped || this.#parts.hosted(hosted.topicId, hosted.id) !== hosted) return
     this.#parts.rewrites.closeGaps(hosted.log)
@@ -119,7 +119,7 @@ export class Repairer {
     for (const brokerId of hosted.replica.partition.replicas) {
       if (brokerId === clusterView.brokerId || !clusterView.image.isActive(brokerId)) continue
       const batches = hasSameBatches
-        ? mended(hosted, range, lacking => peerRecords.same(brokerId, hosted, lacking))
+        ? repairedBatches(hosted, range, lacking => peerRecords.same(brokerId, hosted, lacking))
         : peerRecords.all(brokerId, hosted, range)
       if (await rewrites.repair(hosted.log, range, batches, { isSame: hasSameBatches }))
         return events.repaired({ topicId: hosted.topicId, partition: hosted.id, ...range, brokerId })

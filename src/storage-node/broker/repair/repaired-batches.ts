@@ -13,7 +13,7 @@ const BYTES_AT_ONCE = 1024 * 1024
 export type Filler = (range: Gap, damage: UnreadableRecords) => Promise<Buffer[]>
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
-export async function* mended(
+export async function* repairedBatches(
   hosted: HostedPartition,
   { from, to }: Gap,
   fill: Filler,
@@ -38,7 +38,7 @@ export async function hasFilledGap(hosted: HostedPartition, range: Gap): Promise
 
 /** Reads a range from this disk alone. Throws {@link UnreadableRecords} at the first record that it lacks. */
 export function ownBatches(hosted: HostedPartition, range: Gap): AsyncGenerator<Buffer> {
-  return mended(hosted, range, (_, damage) => Promise.reject(damage))
+  return repairedBatches(hosted, range, (_, damage) => Promise.reject(damage))
 }
 
 async function ownAt(hosted: HostedPartition, offset: number): Promise<Buffer[] | UnreadableRecords> {
