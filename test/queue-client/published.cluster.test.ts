@@ -7,6 +7,7 @@ import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { TargetWriter } from '../../src/storage-node/delayed-records/target-writer.ts'
 import { ask } from '../harness/http.ts'
 import { InnerCluster } from '../harness/inner-cluster.ts'
+import { createTopic } from '../harness/kafka-cluster.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
@@ -80,7 +81,7 @@ test('a completion that is repeated after its topic was deleted is not called re
   const { url } = cluster.storage[0]!
   await using dmq = connect({ urls: url })
   const queue = await dmq.createQueue('source')
-  await cluster.dmq('topic', 'create', 'out')
+  await createTopic(cluster, 'out')
   const post = async (route: string, body: object) =>
     (await ask('POST', `${url}/api/v1/storage/queues/source/${route}`, body)).body
   const id = await queue.send(1)
@@ -146,7 +147,7 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   await using cluster = await InnerCluster.start()
   await using dmq = connect({ urls: cluster.storage[0]!.url })
   const queue = await dmq.createQueue('source')
-  for (const topic of ['away', 'here']) await cluster.dmq('topic', 'create', topic)
+  for (const topic of ['away', 'here']) await createTopic(cluster, topic)
   const { broker } = cluster.nodes.running[0]!
   const held = broker.hosted(broker.clusterView.image.topic('away')!.id, 0)!
   t.mock.method(held, 'appendAsLeader', () => ({ kind: 'notLeader' }))
@@ -166,13 +167,13 @@ test('events for a topic that is away outlast a purge and their leader, hold up 
   )
   await assert.rejects(cluster.dmq('queue', 'delete', 'source', '--yes'), /2 events.*--drop-events/s)
   await assert.rejects(cluster.dmq('topic', 'delete', 'source.scheduled'), /unwritten events/)
-  await cluster.dmq('topic', 'create', 'away')
+  await createTopic(cluster, 'away')
   assert.deepEqual((await read('away', 2)).match(/\b[12]$/gm), ['1', '2'])
 })
 
 test('a batch is found in its topic although a deposed leader has fenced a later one', async () => {
   await using cluster = await InnerCluster.start()
-  await cluster.dmq('topic', 'create', 'out', '--partitions', '1')
+  await createTopic(cluster, 'out')
   const { broker, coordinators } = cluster.nodes.running[0]!
   const target = broker.clusterView.image.topic('out')!
   const writer = new TargetWriter(broker, {
@@ -214,7 +215,7 @@ test('the log of a queue names each topic to which its jobs have published, also
   await using dmq = connect({ urls: cluster.storage[0]!.url })
   const queue = await dmq.createQueue<string>('source')
   const topics = ['one', 'two']
-  for (const topic of topics) await cluster.dmq('topic', 'create', topic)
+  for (const topic of topics) await createTopic(cluster, topic)
   for (const _ of topics) queue.work(job => void job.publish(job.value, { value: 1 }), { prefetch: 0 })
   await Promise.all(topics.map(async topic => queue.result(await queue.send(topic))))
   assert.match(
