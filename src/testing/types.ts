@@ -91,7 +91,7 @@ export type QueueOptions = {
   // From here on, `npm run reference` writes the fields of `packages/dmq-wire/src/base/queue-settings.ts`.
   /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
   readonly where?: string | undefined
-  /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
+  /** The field of an event's or a job's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
   readonly keyBy?: string | undefined
   /** The partitions of a new topic. Default: num.partitions of the cluster. */
   readonly partitions?: number | undefined

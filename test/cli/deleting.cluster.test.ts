@@ -110,6 +110,14 @@ test('a shorter retention names the records that it takes, and needs --yes if th
   assert.equal((await configOf('ledger'))['retention.ms'], '86400000')
 })
 
+test('queue delete leaves a dead-letter topic that was there before the queue', async () => {
+  await must('topic', 'create', 'dlq.pay')
+  await dmq.createQueue('pay')
+  await cluster.caughtUp()
+  assert.match(await must('queue', 'delete', 'pay', '--yes'), /dlq.pay is older than the queue/)
+  assert.deepEqual(await topics('pay'), ['dlq.pay'])
+})
+
 test('queue delete leaves a topic that was there before the queue, or that a group reads', async () => {
   await must('topic', 'create', 'older')
   for (const name of ['older', 'shared', 'own']) await dmq.createQueue(name)

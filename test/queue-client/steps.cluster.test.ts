@@ -328,6 +328,17 @@ describe('a signal', () => {
     assert.deepEqual(got, [undefined, undefined])
   })
 
+  test('is awaited for longer than a year if the wait has no timeout', async () => {
+    const queue = await newQueue()
+    queue.work(approval, QUIETLY)
+    const id = await queue.send(1)
+    await idle(queue)
+    await scene.cluster.advance(400 * DAY_MS)
+    await idle(queue)
+    assert.equal(await queue.sendSignal(id, 'approved', 'late'), true)
+    assert.equal(await queue.result(id), 'late')
+  })
+
   test('is delivered once when its response is lost', async () => {
     const queue = await newQueue()
     const relay = await scene.relay()

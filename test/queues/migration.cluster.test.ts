@@ -128,6 +128,30 @@ describe('a queue that takes over from its share group', () => {
     assert.equal(await count(), 0)
   })
 
+  test('a purge takes the delayed jobs of an older release, and a removal does not call them unknown', async t => {
+    const { scene } = shared
+    const group = await groupOf(t, 'old-delays')
+    await group.send(['1'])
+    await group.member.run(1)
+    await (await group.becomeQueue()).ended()
+    const keyed = (id: string, key: string) => ({
+      ...later(id),
+      headers: [...later(id).headers, { name: 'dmq-key', value: key }],
+    })
+    await scene.send('old-delays.scheduled', [keyed('a', 'k'), keyed('b', 'other'), later('c')])
+    await using dmq = connect({ urls: scene.cluster.storage[0]!.url })
+    const queue = dmq.queue('old-delays')
+    await assert.rejects(queue.remove('a'), /delayed record.*--cancel a/)
+    assert.match(await scene.cluster.dmq('queue', 'purge', 'old-delays').catch(String), /3 scheduled/)
+    const counts = [
+      await queue.purge({ state: 'dead' }),
+      await queue.purge({ key: 'k' }),
+      await queue.purge(),
+    ]
+    assert.deepEqual(counts, [0, 1, 2])
+    assert.equal((await scene.write('GET', '/schedules/old-delays.scheduled')).count, 0)
+  })
+
   test('the reserved id of a delayed unique job moves with it', async t => {
     const { scene } = shared
     const group = await groupOf(t, 'moved')
@@ -321,6 +345,7 @@ describe('the raise to metadata.version 22', () => {
       'mails',
     ])
     assert.match(await cluster.dmq('explain', 'queue', 'mails').catch(String), /dmq features upgrade/)
+    assert.match(await cluster.dmq('explain').catch(String), /no queue takes.*dmq features upgrade/s)
     await assert.rejects(cluster.dmq('features', 'upgrade'), /\nmails +mails .*--yes/s)
     assert.equal((await scene.write('GET', '/features')).features[0].finalized, 21)
     await assert.rejects(

@@ -77,7 +77,7 @@ export type QueueSettings = {
   // From here on, `npm run reference` writes the fields of `packages/dmq-wire/src/base/queue-settings.ts`.
   /** Only the events that match become jobs, such as type = "uploaded". Default: empty, which takes all. */
   readonly where?: string | undefined
-  /** The field of an event's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
+  /** The field of an event's or a job's value that is the key of its job, such as customer.id. Default: empty, which takes the record's key. */
   readonly keyBy?: string | undefined
   /** The partitions of a new topic. Default: num.partitions of the cluster. */
   readonly partitions?: number | undefined
@@ -669,7 +669,7 @@ export type AsJson<Given> = Given extends { toJSON(): infer Json }
     : Given
 
 export type SignalWaitOptions = {
-  /** Default: a year. */
+  /** Up to a year. Default: it waits until the signal comes. */
   readonly timeout?: Duration | undefined
   /** The name under which its outcome is stored. To wait for one signal again, give another. Default: that of the signal. */
   readonly step?: string | undefined

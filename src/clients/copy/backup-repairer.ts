@@ -95,7 +95,7 @@ export class BackupRepairer {
         batches.push(await batchPart(batch, from, range.to))
       reader.reached(lastOffsetOf(piece.batches.at(-1)!) + 1)
     }
-    if (reader.hasMissedRecords) copy.noteHole()
+    if (reader.missedAfter !== null) copy.noteHole(reader.missedAfter)
     return batches
   }
 }

@@ -9,7 +9,7 @@ import { inParallel } from '../../shared/base/in-parallel.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
-import { OF_BULLMQ } from '../../shared/metadata/share-config.ts'
+import { FROM, OF_BULLMQ } from '../../shared/metadata/share-config.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { replicasMax } from '../../shared/metadata/topic-defaults.ts'
@@ -316,6 +316,12 @@ export class ClusterTarget implements Target {
   async #setGroupConfig(group: string, wanted: Config, isLive: boolean): Promise<string[]> {
     const { own = [] } = await this.#call(null, routes.listConfigs, { query: LINEARIZABLE })
     const there = own.find(({ kind, name }) => kind === 'group' && name === group)?.config ?? {}
+    if (!isLive && there[FROM] && wanted[FROM] && there[FROM] !== wanted[FROM]) {
+      // The source has made the queue again, beside its kept topics. Only a new queue may get another start.
+      const config = Object.fromEntries(Object.keys(there).map(name => [name, null]))
+      await this.#call(null, routes.changeConfigs, { body: { group, config } })
+      return this.#setGroupConfig(group, wanted, isLive)
+    }
     const differing = Object.keys({ ...there, ...wanted }).filter(name => there[name] !== wanted[name])
     const changed = isLive ? [] : differing.filter(name => name in wanted || name === PAUSED)
     const notes = differing

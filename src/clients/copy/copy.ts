@@ -248,7 +248,7 @@ export class Copy {
     this.#schedules.endRound(this.#roundBeganAt)
     for (const { source, partitions } of whole) {
       this.#wholeAt.set(source.name, this.#roundBeganAt)
-      for (const copy of partitions) copy.hasMissedRecords = false
+      for (const copy of partitions) copy.missedAfter = null
     }
   }
 
@@ -276,7 +276,7 @@ export class Copy {
   async #commitState(state: Parameters<Target['commit']>[0]): Promise<void> {
     const lost = await this.outages.retry(() =>
       this.target
-        .commit(state)
+        .commit({ ...state, inexact: this.#schedules.inexactTimes })
         .catch(error => (error instanceof AppendsLost ? error : Promise.reject(error))),
     )
     const hasRecords = this.totals.bytes > this.#bytesAtCommit
@@ -304,7 +304,7 @@ export class Copy {
   /** A tombstone may have come and gone while the copy stood still or lagged. Only a hole can be where it was. */
   #warnOfMissedTombstones(): void {
     for (const { source, facts, before, partitions } of this.topics) {
-      const missing = partitions.filter(({ hasMissedRecords }) => hasMissedRecords)
+      const missing = partitions.filter(({ missedAfter }) => missedAfter !== null)
       if (missing.length === 0) continue
       // Unlike a backup, a cluster does not know when it was last whole. The time of its last record stands for that.
       const resumedAfter = missing.reduce(

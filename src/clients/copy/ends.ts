@@ -4,6 +4,7 @@ import type { BackupFacts } from '../../shared/protocol/kafka/backup-facts.ts'
 import type { LastRecord } from '../../shared/protocol/kafka/copied-batches.ts'
 import type { AbortedFrom } from '../../shared/protocol/kafka/fetched-batches.ts'
 import type { CopiedGroup, CopiedShare, Piece } from '../../shared/protocol/rest/copy-schemas.ts'
+import type { TimeSpan } from './inexact-times.ts'
 import { Later } from './patience.ts'
 
 export type Config = Readonly<Record<string, string>>
@@ -33,6 +34,8 @@ export type SourceTopic = {
   readonly moments?: Moments
   /** Set if `--keep` has compacted it. Its records up to an earlier time than this are not all there. */
   readonly exactFrom?: number | undefined
+  /** The same for the times in which its source has compacted what a backup had yet to read. */
+  readonly inexact?: readonly TimeSpan[] | undefined
 }
 
 /** Epoch milliseconds; null: never, or not known. */
@@ -72,6 +75,8 @@ export type SourceShares = Pick<CopiedShareGroup, 'config' | 'topics'> & {
   /** `lag` is set if the source does not tell its jobs: `next` is the first unfinished offset then. -1: it is not known. */
   readonly partitions: readonly (CopiedShare & { readonly lag?: number })[]
   readonly notes: readonly string[]
+  /** True: it is a queue whose workers run jobs, or have waited for some a moment ago. */
+  readonly hasWorkers?: boolean
 }
 
 /** `unsupported`: the target has no share groups. */
@@ -159,7 +164,7 @@ export type Replicas = Pick<SourceTopic, 'replicationFactor'> & {
   readonly chosenReplicas?: number | undefined
 }
 
-export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'exactFrom'> &
+export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'exactFrom' | 'inexact'> &
   Replicas & {
     readonly config: Config
     readonly partitions: number
@@ -183,6 +188,8 @@ export type Commit = {
   /** With `facts`: the topics that the source has shown in this round. */
   readonly shown?: readonly SourceTopic[]
   readonly whole?: readonly WholeTopic[]
+  /** By the names of queue logs: a further span for {@link SourceTopic.inexact}. */
+  readonly inexact?: ReadonlyMap<string, TimeSpan>
 }
 
 export type GroupUpdate = {

@@ -81,7 +81,14 @@ async function compare(copy: Copy, leftAlone: readonly string[]): Promise<Obstac
     .concat(copy.groupCopy.shares.differences(copy.groups))
   const live = isLive ? copy.groups : []
   return {
-    behind: [behind, differing],
+    behind: [
+      behind,
+      differing,
+      // Those that have just stopped still count for a moment.
+      live
+        .filter(({ shares }) => shares?.hasWorkers)
+        .map(({ groupId }) => `the queue ${groupId} has workers at the source`),
+    ],
     lasting: [
       copy.faults,
       open,

@@ -1,4 +1,5 @@
 import { messageOf } from 'dmq-wire/base/errors'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { queueOfRedrive } from '../../shared/metadata/share-config.ts'
 import type { CopiedGroup } from '../../shared/protocol/rest/copy-schemas.ts'
 import { GroupsIncomplete, type GroupsLeft, type Source, type SourceGroup, type Target } from './ends.ts'
@@ -33,12 +34,15 @@ export class GroupCopy {
 
   /** All wanted groups as they were read last, also those that read other topics. */
   get all(): readonly SourceGroup[] {
-    return this.#all
+    // The configs of a queue go only where its log goes. The planner decides that after the groups are read.
+    return this.#all.filter(
+      ({ groupId }) => !this.#parts.planner.isLeftOut(queueLogNameOf(queueOfRedrive(groupId) ?? groupId)),
+    )
   }
 
   /** The groups that have offsets in copied topics. */
   get copied(): SourceGroup[] {
-    return this.#all.filter(({ offsets, shares }) =>
+    return this.all.filter(({ offsets, shares }) =>
       (shares?.topics ?? offsets.map(({ topic }) => topic)).some(
         topic => this.#parts.planner.topic(topic) !== undefined,
       ),
@@ -61,7 +65,7 @@ export class GroupCopy {
   }
 
   async read(): Promise<void> {
-    const { source, options, outages, planner } = this.#parts
+    const { source, options, outages } = this.#parts
     const patterns = options.groups
     if (patterns === null) return
     const began = options.clock.monotonic()
@@ -80,13 +84,13 @@ export class GroupCopy {
     // Without the group that has redriven its letters, a queue would offer those again.
     this.#all = found.filter(({ groupId }) => {
       const queue = queueOfRedrive(groupId) ?? groupId
-      return !planner.isLeftAlone(queue) && (matches(patterns, groupId) || matches(patterns, queue))
+      return matches(patterns, groupId) || matches(patterns, queue)
     })
   }
 
   /** Returns the groups as the target is to have them. One that is ahead of the copy is set to its end. */
   get expected(): CopiedGroup[] {
-    return this.#all.map(({ groupId, offsets }) => ({
+    return this.all.map(({ groupId, offsets }) => ({
       groupId,
       offsets: offsets.flatMap(one => {
         const copy = this.#parts.planner.topic(one.topic)?.partitions[one.partition]

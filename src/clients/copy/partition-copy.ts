@@ -61,8 +61,8 @@ export class PartitionCopy implements CopiedPlace {
   newest: number | null = null
   /** The time of the last record that an earlier run has copied. */
   resumedAfter: number | null = null
-  /** True: compaction has removed records before this round read them. */
-  hasMissedRecords = false
+  /** Compaction has removed records before this round read them, behind one of this time; 0: it is not known. Null: it has not. */
+  missedAfter: number | null = null
   /** Whether the target had nothing when this run first asked. */
   wasEmpty: boolean | null = null
   /** Nothing from this offset on is copied for now. */
@@ -203,10 +203,11 @@ export class PartitionCopy implements CopiedPlace {
     if (!this.#isAhead) this.#compareEnds()
   }
 
-  /** Notes that compaction has removed records which were still to be read. */
-  noteHole(): void {
+  /** Notes that compaction has removed records which were still to be read. They have followed one of this time. */
+  noteHole(lastAt: number | null = null): void {
+    if (this.isCompacted)
+      this.missedAfter = Math.min(this.missedAfter ?? Number.POSITIVE_INFINITY, lastAt ?? 0)
     this.#hasHoleSinceLook ||= this.isCompacted
-    this.hasMissedRecords ||= this.isCompacted
   }
 
   /** Null: nothing has to be read. */
@@ -240,17 +241,17 @@ export class PartitionCopy implements CopiedPlace {
     }
     for (const batch of all.filter(one => lastOffsetOf(one) >= first)) {
       const hasRecords = seen.has(batch) && recordCountOf(batch) > 0
-      if (hasRecords && timeOf(batch) > (this.#rules.until ?? Number.POSITIVE_INFINITY)) {
-        this.#untilOffset = read
-        break
-      }
       if (recordCountOf(batch) <= lastOffsetOf(batch) - Math.min(read, baseOffsetOf(batch))) {
         const fault = this.holeFault(lastAt)
         if (fault !== null) {
           this.stop(fault)
           return null
         }
-        this.noteHole()
+        this.noteHole(lastAt)
+      }
+      if (hasRecords && timeOf(batch) > (this.#rules.until ?? Number.POSITIVE_INFINITY)) {
+        this.#untilOffset = read
+        break
       }
       epoch = leaderEpochOf(batch)
       if (hasRecords) {

@@ -14,6 +14,7 @@ import {
   type TargetTopic,
   type TopicFacts,
 } from './ends.ts'
+import { inexactFault } from './inexact-times.ts'
 import { type CopyOptions, matches } from './options.ts'
 import type { Outages, Subject } from './outages.ts'
 import { PartitionCopy } from './partition-copy.ts'
@@ -89,12 +90,8 @@ export class Planner {
     return this.#planned.get(name)
   }
 
-  isLeftAlone(queue: string): boolean {
-    return this.#queueParts.leftAlone.has(queue)
-  }
-
   isLeftOut(name: string): boolean {
-    return this.#refused.has(name) || this.isLeftAlone(QueueParts.ownerOf(name) ?? '')
+    return this.#refused.has(name) || this.#queueParts.leftAlone.has(QueueParts.ownerOf(name) ?? '')
   }
 
   /** Reads the configs at both ends again. They may have changed during a long run. */
@@ -193,7 +190,7 @@ export class Planner {
   }
 
   async #planTopic(source: SourceTopic, there: ReadonlyMap<string, TargetTopic>): Promise<void> {
-    const { name, origin, exactFrom } = source
+    const { name, origin, exactFrom, inexact } = source
     const { renamed, clock } = this.#options
     const into = renamed.get(name) ?? name
     const before = there.get(into)
@@ -242,6 +239,7 @@ export class Planner {
         chosenReplicas: this.#options.replicationFactor,
         partitions: partitions.length,
         ...(exactFrom !== undefined && { exactFrom }),
+        ...(inexact && { inexact }),
       },
     })
   }
@@ -280,8 +278,9 @@ function mayHaveNewOutputs(known: PlannedTopic, { partitions: [now] }: SourceTop
 }
 
 /** Returns why a topic cannot be copied as it was at this time, or null. */
-function untilFault({ exactFrom }: SourceTopic, until: number | undefined): string | null {
-  if (until === undefined || exactFrom === undefined || until >= exactFrom) return null
+function untilFault({ exactFrom, inexact = [] }: SourceTopic, until: number | undefined): string | null {
+  if (until === undefined) return null
+  if (exactFrom === undefined || until >= exactFrom) return inexactFault(inexact, until)
   // Rounded up, so that the time which is shown is allowed.
   const earliest = timeText(Math.ceil(exactFrom / 1_000) * 1_000)
   return `--until is ${timeText(until)}, but --keep has compacted this schedule, so jobs of that time would be missing. Give ${earliest} or later, or use an earlier copy of the backup`

@@ -5,6 +5,7 @@ import { scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { QUEUE_OUTPUTS, QUEUE_TOPIC } from '../../shared/metadata/topic-config.ts'
 import type { BackupRepairer } from './backup-repairer.ts'
 import { nameOf, type Source, type Target } from './ends.ts'
+import type { TimeSpan } from './inexact-times.ts'
 import type { CopyOptions } from './options.ts'
 import type { Outages } from './outages.ts'
 import type { PartitionCopy } from './partition-copy.ts'
@@ -87,7 +88,11 @@ export class QueueLogCopy {
     for (const { topic, copy, progress } of this.#schedules) {
       copy.limit = this.#targetsOf(topic).length === 0 ? Number.POSITIVE_INFINITY : progress.limit
       // It stops before the hole, so that every later run stops there too.
-      if (this.#parts.target.isCluster)
+      const { source, target, options } = this.#parts
+      if (source.isCluster && options.until !== undefined)
+        copy.holeFault = () =>
+          'the source has compacted it, so with --until jobs would be missing or run again. Restore a backup to that time'
+      else if (target.isCluster)
         copy.holeFault = lastAt =>
           this.#isOutdated(topic, copy, lastAt ?? NEVER)
             ? `the source has compacted it, and its copy may have stood for longer than its delete.retention.ms. Jobs that were delivered or cancelled since would come back. ${anew(copy)}`
@@ -102,6 +107,17 @@ export class QueueLogCopy {
     const { firstSeenAt, wholeAt } = this.#all.get(copy)!
     const since = Math.max(lastAt, wholeAt, before?.copiedAt ?? NEVER, copy.wasEmpty ? firstSeenAt : NEVER)
     return mayLackTombstones(facts.config, since, this.#parts.options.clock.epoch())
+  }
+
+  /** By their names at the target, the times of which this round has missed records. Until a copy is whole, more may turn out to be. */
+  get inexactTimes(): Map<string, TimeSpan> {
+    const now = this.#parts.options.clock.epoch()
+    return new Map(
+      this.#schedules.flatMap(({ copy: { into, missedAfter, newest, isWhole } }) => {
+        const to = isWhole ? (newest ?? now) : Math.max(newest ?? now, now)
+        return missedAfter === null ? [] : [[into, { from: missedAfter, to }]]
+      }),
+    )
   }
 
   /** Ends a round, which began at this time. */

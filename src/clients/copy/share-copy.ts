@@ -68,13 +68,15 @@ export class ShareCopy {
 
   /** Tells what of these groups does not reach the target as it is. */
   tellLosses(groups: readonly SourceGroup[]): void {
-    const { renamed, isFollowing, tell } = this.#parts.options
+    const { renamed, isFollowing, until, tell } = this.#parts.options
     for (const { groupId, shares } of shareGroupsIn(groups)) {
       const notes = [...shares.notes, ...renamedGroupConfig(renamed, groupId, shares.config ?? {}).notes]
       if (this.#migrationOf(groupId, shares)[MIGRATES] === 'true')
         notes.push(
           `it is a queue of an older release, and becomes a queue when its topic is promoted. If Kafka's share consumers are to read it, give --share-group ${groupId}`,
         )
+      if (until !== undefined && shares.config?.[DIRECT] === 'true')
+        notes.push('--until does not take its settings back. Check them with dmq queue describe')
       const letters = shares.config?.[DEAD_LETTER_TOPIC]
       if (letters && this.#parts.planner.topic(letters) === undefined)
         notes.push(`its dead-letter queue is not copied. Add --topic ${letters}`)

@@ -81,6 +81,7 @@ export function newKafkaServer(
       delivery,
       schedules,
       cursorOf: (queue, topic) => jobs.cursorOf(queue, topic),
+      hasWorkers: queue => jobs.hasWorkers(queue),
       controller: node.controller,
       createsTopics,
       reauthMs: login?.lifetimeMs ?? 0,

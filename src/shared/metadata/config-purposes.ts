@@ -156,6 +156,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
     'When a queue was created, and with which event it has begun. It cannot be changed: a replay reads events again.',
   'dmq.share.where': 'Only the events that match these comparisons become jobs.',
   'dmq.share.key.by': "The field of an event's value that is the key of its job. Empty: the record's key.",
+  'dmq.share.dlq.older':
+    'True: the dead-letter topic of the queue was there before it, and stays when the queue is deleted.',
   'dmq.share.topic.older':
     'True: the topic with the name of the queue was there before it, and stays when the queue is deleted.',
   'dmq.share.direct':

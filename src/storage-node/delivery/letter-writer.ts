@@ -103,7 +103,11 @@ function letterOf(
   const headers = [...original.filter(one => !isDeadLetterHeader(one)), ...own]
   const whole = { key, value, headers }
   if (contentBytes(whole) <= bytesMax) return whole
-  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes. Until retention takes it, the value is in ${topic}-${partition} at offset ${offset}`
+  const place =
+    Number(partition) < 0
+      ? 'The dead job has the value, until it is removed'
+      : `Until retention takes it, the value is in ${topic}-${partition} at offset ${offset}`
+  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes. ${place}`
   const withoutValue = { key, value: null, headers: [...headers, header('omitted', why)] }
   return contentBytes(withoutValue) <= bytesMax
     ? withoutValue

@@ -93,6 +93,13 @@ export class Jobs {
     return cursor !== UNKNOWN && cursor.topicId === id ? cursor : null
   }
 
+  /** False also if it is no queue, or its leader does not say. */
+  async hasWorkers(queue: string): Promise<boolean> {
+    const schedule = logOfQueue(this.shares.broker.clusterView.image, queue)
+    const count = schedule === null ? UNKNOWN : await this.leaders.ask('countWorkers', schedule, {})
+    return count !== UNKNOWN && count > 0
+  }
+
   /** {@link RetentionParts.unfinishedFrom} */
   async unfinishedFrom(hosted: LocalPartition, group: string): Promise<() => number> {
     const { image } = this.shares.broker.clusterView

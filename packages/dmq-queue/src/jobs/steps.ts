@@ -135,9 +135,16 @@ export class Steps {
 
   async waitForSignal(given: string, options: SignalWaitOptions = {}): Promise<unknown> {
     const signal = checkedStepName('signal', given)
-    const { timeout = DELAY_MS_MAX, step = signal } = checked('waitForSignal', options)
+    const { timeout, step = signal } = checked('waitForSignal', options)
     const name = checkedStepName('step', step)
-    return this.#waitFor({ type: 'wait', name, signal, delayMs: durationOf('timeout', timeout) })
+    if (timeout !== undefined)
+      return this.#waitFor({ type: 'wait', name, signal, delayMs: durationOf('timeout', timeout) })
+    // A wait is stored with an end. A handler that has given none would take that for the signal.
+    for (let year = 1; ; year++) {
+      const own = year === 1 ? name : `${name}, year ${year}`
+      const value = this.#waitFor({ type: 'wait', name: own, signal, delayMs: DELAY_MS_MAX })
+      if (value !== undefined) return value
+    }
   }
 
   /** Unless the wait is over, it never settles. So no `catch` takes it for an error. */

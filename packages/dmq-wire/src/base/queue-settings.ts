@@ -48,7 +48,7 @@ export const QUEUE_SETTINGS = {
     config: 'dmq.share.where',
   },
   keyBy: {
-    about: "the field of an event's value that is the key of its job",
+    about: "the field of an event's or a job's value that is the key of its job",
     usual: "empty, which takes the record's key",
     kind: 'text',
     argument: 'field',
@@ -202,6 +202,7 @@ export const QUEUE_SETTINGS = {
     kind: 'duration',
     range: [0, KEPT_MS_MAX],
     flag: '--history',
+    needsUnit: true,
     config: 'dmq.share.history.ms',
     isForBullmq: true,
   },

@@ -8,6 +8,7 @@ import { requestOf } from 'dmq-wire/rest/request'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { amount } from '../arguments.ts'
 import { onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
+import type { Session } from '../session.ts'
 import { runOption, typedJob, whichOf } from './job-show.ts'
 import { wholeText } from './produce.ts'
 
@@ -34,7 +35,7 @@ export function signalCommand(group: Command): void {
       onQueue<Flags>(async (session, groupId, { name, value, key, keep }, command) => {
         if (!isJson(value)) command.error(`error: --value is not JSON. Put a text in double quotes: '"yes"'`)
         const signal = {
-          ...addresseeOf(command, key),
+          ...(await addresseeOf(session, groupId, command, key)),
           name,
           value,
           ...(keep !== undefined && { keepMs: keep }),
@@ -55,13 +56,26 @@ export function signalCommand(group: Command): void {
     )
 }
 
-function addresseeOf(
+async function addresseeOf(
+  { client }: Session,
+  groupId: string,
   command: Command,
   key: string | undefined,
-): Pick<ChangeOf<'signal'>, 'id' | 'runId' | 'key'> {
+): Promise<Pick<ChangeOf<'signal'>, 'id' | 'runId' | 'key'>> {
   if ((key === undefined) === (typedJob(command) === undefined))
     command.error('error: give either a job, its run id with --run, or --key')
   if (key !== undefined) return { key }
   const { partition, offset, ...named } = whichOf(command)
-  return offset === undefined ? named : { id: `${partition}-${offset}` }
+  if (offset === undefined) return named
+  // The job of an event may have another id than its position.
+  const found = await client
+    .call(routes.findJob, { params: { groupId }, query: { partition, offset } })
+    .catch(unlessDenied)
+  const runId = found?.jobs[0]?.status.runId
+  return runId === undefined ? { id: `${partition}-${offset}` } : { runId }
+}
+
+/** A sender may signal a job that it may not look up. */
+function unlessDenied(error: unknown): undefined {
+  if (!(error instanceof RequestFailed && error.code.endsWith('_AUTHORIZATION_FAILED'))) throw error
 }

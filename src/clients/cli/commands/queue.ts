@@ -99,6 +99,11 @@ function create(group: Command): void {
             'READERS_MISS_JOBS',
             `consumer groups and other queues of the topic ${created.topic} see only what Kafka producers write there, and no job that is sent to this queue. ${commandLine('explain queue', [name])} names them`,
           )
+        if (!created.isNew && from !== undefined)
+          note(
+            'FROM_IS_IGNORED',
+            `${name} exists, and reads on where it is: --from and --from-group count only for a new queue. To go back, use dmq queue replay, and to skip events, dmq queue purge`,
+          )
         print(created, () => createdText(created))
       }),
     )

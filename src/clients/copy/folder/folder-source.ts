@@ -57,7 +57,7 @@ export class FolderSource implements Source {
     return {
       topics: this.#manifest.topics
         .filter(({ name }) => isWanted(name) && !this.#mixedUp.has(name))
-        .map(({ name, origin, replicationFactor, partitions, copiedAt, stillAt, exactFrom }) => ({
+        .map(({ name, origin, replicationFactor, partitions, copiedAt, stillAt, exactFrom, inexact }) => ({
           name,
           origin,
           replicationFactor,
@@ -68,6 +68,7 @@ export class FolderSource implements Source {
             lane: 0,
           })),
           exactFrom: laterOf(exactFrom, partitions[0]?.compacted?.exactFrom),
+          ...(inexact && { inexact }),
           moments: { wholeAt: copiedAt, stillAt: stillAt ?? null },
         })),
       refused: [

@@ -26,6 +26,7 @@ import {
   type TargetTopic,
   type WholeTopic,
 } from '../ends.ts'
+import { withSpan } from '../inexact-times.ts'
 import { Later } from '../patience.ts'
 import { isCompacted } from '../topic-plan.ts'
 import { BackupRepair } from './backup-repair.ts'
@@ -342,7 +343,11 @@ export class FolderTarget implements Target {
     return [...this.#groups.values()]
   }
 
-  async commit({ settings, facts, shown = [], whole = [] }: Commit): Promise<void> {
+  async commit({ settings, facts, shown = [], whole = [], inexact }: Commit): Promise<void> {
+    for (const [name, span] of inexact ?? []) {
+      const topic = this.#topics.get(name)!
+      topic.inexact = withSpan(topic.inexact ?? [], span)
+    }
     await this.#sync().catch(error => {
       if (!(error instanceof Later)) throw error
     })

@@ -4,6 +4,7 @@ import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { BackupFacts } from '../../../shared/protocol/kafka/backup-facts.ts'
 import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'
 import type { Config, CopiedShareGroup } from '../ends.ts'
+import type { TimeSpan } from '../inexact-times.ts'
 import type { BackupStore } from './backup-store.ts'
 
 export const MANIFEST = 'copy.json'
@@ -78,6 +79,8 @@ export type SavedTopic = {
   readonly partitions: SavedPartition[]
   /** Set if it was copied from a backup in which it was compacted: that one's {@link CompactedFiles.exactFrom}. */
   readonly exactFrom?: number | undefined
+  /** The times to which a queue's log cannot be restored. Releases up to 0.8 have noted none. */
+  inexact?: readonly TimeSpan[] | undefined
   /** It has all that the source had at this time; null: no run has got that far. */
   copiedAt: number | null
   /** Set while it ends where the source stood still at this time. Topics with the same time end at the same moment. */

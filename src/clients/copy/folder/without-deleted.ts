@@ -34,7 +34,7 @@ export class WithoutDeleted implements Source {
   readonly #told = new Set<string>()
   readonly #chosen = new Set<string>()
 
-  /** `names`: the topics that the user has named. They are restored with their queues, also if those were deleted. */
+  /** `names`: the topics and queues that the user has named. They are restored with their parts, also if those were deleted. */
   static async of(
     backup: Source,
     names: readonly string[],
@@ -44,11 +44,9 @@ export class WithoutDeleted implements Source {
     const { topics } = await backup.topics(() => true, [])
     const deleted = new Set(all.flatMap(one => ('queue' in one || 'partition' in one ? [] : one.topicId)))
     const queues = new Set(all.flatMap(one => ('queue' in one ? one.queue : [])))
-    const wanted = new Set(
-      topics
-        .filter(one => names.includes(one.name) && (deleted.has(topicIdOf(one)) || queues.has(one.name)))
-        .map(({ name }) => name),
-    )
+    const isDeleted = (name: string): boolean =>
+      queues.has(name) || topics.some(one => one.name === name && deleted.has(topicIdOf(one)))
+    const wanted = new Set(names.filter(isDeleted))
     const wantedIds = new Set(
       topics
         .filter(({ name }) => wanted.has(name) || wanted.has(QueueParts.ownerOf(name) ?? ''))

@@ -21,8 +21,9 @@ export async function readShares(
   if (served === undefined) return null
   const version = Math.min(served.maxVersion, describeShareGroupOffsets.versions.max)
   const request = { groups: [{ groupId, topics: null }], wantsJobs: true }
-  const { errorCode, topics } = (await client.ask(broker, describeShareGroupOffsets, version, request))
-    .groups[0]!
+  const { errorCode, topics, hasWorkers } = (
+    await client.ask(broker, describeShareGroupOffsets, version, request)
+  ).groups[0]!
   if (errorCode === KAFKA_ERRORS.GROUP_AUTHORIZATION_FAILED || errorCode === KAFKA_ERRORS.GROUP_ID_NOT_FOUND)
     return null
   const codes = [errorCode, ...topics.flatMap(({ partitions }) => partitions.map(one => one.errorCode))]
@@ -47,6 +48,7 @@ export async function readShares(
   return {
     topics: topics.map(({ topicName }) => topicName),
     partitions,
+    ...(hasWorkers && { hasWorkers }),
     ...(await configOf(client, broker, groupId)),
   }
 }

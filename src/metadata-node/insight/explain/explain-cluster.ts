@@ -3,9 +3,11 @@ import type { BrokerView } from 'dmq-wire/rest/broker-schemas'
 import { drainStateText } from 'dmq-wire/rest/texts/drain-text'
 import { durationText } from '../../../shared/base/duration.ts'
 import type { Service } from '../../../shared/io/services.ts'
-import { levelOf, SERVED_FROM, supports } from '../../../shared/metadata/features.ts'
+import { levelOf, QUEUES_SUBSCRIBE, SERVED_FROM, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
+import { isOldQueue } from '../../../shared/metadata/old-queues.ts'
+import { DIRECT } from '../../../shared/metadata/share-config.ts'
 import type { Trouble } from '../../../shared/metadata/table/partition-scan.ts'
 import type { QuorumOverview, State } from '../../../shared/protocol/rest/overview-schemas.ts'
 import { SILENT_MS } from '../../../shared/protocol/rest/pulse.ts'
@@ -127,8 +129,14 @@ function ranked(
 
 function levelFindings({ image }: ClusterFacts): Ranked[] {
   const hasStorageNodes = image.brokers().some(({ incarnationId }) => incarnationId !== null)
-  if (!hasStorageNodes || supports(image.cluster, SERVED_FROM)) return []
-  const what = `nothing is served: metadata.version is ${levelOf(image.cluster)}, and storage nodes serve from ${SERVED_FROM} on`
+  const { cluster } = image
+  if (!hasStorageNodes || supports(cluster, QUEUES_SUBSCRIBE)) return []
+  const isServed = supports(cluster, SERVED_FROM)
+  const hasQueues = cluster.ownConfigs?.some(({ config }) => config[DIRECT] === 'true' || isOldQueue(config))
+  if (isServed && !hasQueues) return []
+  const what = isServed
+    ? `no queue takes or hands out jobs: metadata.version is ${levelOf(cluster)}, and queues need ${QUEUES_SUBSCRIBE}`
+    : `nothing is served: metadata.version is ${levelOf(cluster)}, and storage nodes serve from ${SERVED_FROM} on`
   const remedy = advice`start all nodes with this release, then run ${dmq('features upgrade')}`
   return [ranked('BROKEN', 'broker', null, finding('LEVEL_TOO_LOW', what, { remedy }))]
 }

@@ -20,6 +20,7 @@ import {
 import {
   DIRECT,
   FROM,
+  LETTERS_ARE_OLDER,
   LOCKS_MAX,
   OF_BULLMQ,
   shareRulesFrom,
@@ -85,7 +86,8 @@ export function planQueue(
   const prefix = deadLetterPrefixOf(image)
   const takesOver = !isQueue && (topics.length > 0 || isOldQueue(before))
   const isFresh = !isQueue && !takesOver
-  const isTopicOlder = isFresh && topic === name && image.topic(name) !== undefined && ownLog === undefined
+  const isOlder = (part: string | null): boolean =>
+    isFresh && ownLog === undefined && part !== null && image.topic(part) !== undefined
   if (isFresh) checkTopicIsMeant(image, body, `${prefix}${name}`)
   const asked = changesIn(before, givenConfig(image, body))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
@@ -176,7 +178,8 @@ export function planQueue(
     groupConfig: changesIn(before, {
       ...after,
       ...bullmqMark(body, before, after),
-      ...(isTopicOlder && { [TOPIC_IS_OLDER]: 'true' }),
+      ...(topic === name && isOlder(topic) && { [TOPIC_IS_OLDER]: 'true' }),
+      ...(isOlder(letterTopic) && { [LETTERS_ARE_OLDER]: 'true' }),
     }),
     takesOver,
     keptLimits,
@@ -289,6 +292,7 @@ function checkLimits(config: Config): void {
     )
 }
 
+/** A topic may have grown since an application was written, which creates its queue at each start. */
 function checkSize(
   topic: string,
   body: CreateQueueBody,
@@ -296,7 +300,7 @@ function checkSize(
   has?: number,
 ): void {
   const given = body[field]
-  if (has !== undefined && given !== undefined && given !== has)
+  if (has !== undefined && given !== undefined && given > has)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
       `topic ${topic} exists, and its ${field === 'partitions' ? 'number of partitions' : 'replication factor'} is ${has}, not ${given}. Leave that out, or change the topic first`,

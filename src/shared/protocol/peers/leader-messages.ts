@@ -110,6 +110,8 @@ export const listStatuses = toSchedule(
     which: Type.Union([
       Type.Object({ directOffset: number }),
       Type.Object({ runId: Type.String() }),
+      /** The job of the event that the topic has there now. */
+      Type.Object({ partition: number, offset: number }),
       /** The job that has this id, and the newest of those that are set aside. */
       Type.Object({ sentAs: Type.String(), max: number }),
       Type.Object({

@@ -65,6 +65,29 @@ export const skipUnread = {
   since,
 }
 
+export const countWorkers = { ...toSchedule('count-workers', {}, Type.Number()), since }
+
+/** For the delayed jobs of an older release. `after`: the `next` of the last response. `upTo`: later ones stay. */
+export const dropOldDelayed = {
+  ...toSchedule(
+    'old-delayed-drop',
+    {
+      filter: Type.Optional(DeadFilter),
+      isDryRun: Type.Boolean(),
+      after: Type.Number(),
+      upTo: Type.Optional(Type.Number()),
+    },
+    Type.Object({ count: Type.Number(), next: Type.Union([Type.Number(), Type.Null()]) }),
+  ),
+  since,
+}
+
+/** Asks where a job of an older release may be that has no status. */
+export const locateOldJob = {
+  ...toSchedule('old-job-locate', { id: Type.String() }, Type.Enum(['delayed', 'unread', 'nowhere'])),
+  since,
+}
+
 export const replayEvents = {
   ...toSchedule('subscription-replay', { body: ReplayBody }, Type.Number()),
   since,

@@ -6,6 +6,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { SlotKind } from '../../broker/peer-client.ts'
 import { readChildren } from '../flows/read-children.ts'
 import { takenUntilOf } from '../log/id-holders.ts'
+import { dropOldDelayed, locateOldJob } from '../migration/old-delayed.ts'
 import { endAll } from '../store/changes/acknowledgements.ts'
 import { isBackedUp } from '../store/durable/event-rows.ts'
 import { reserveCapacity } from '../store/keys/key-cap.ts'
@@ -14,6 +15,7 @@ import { listKeys, viewOfKey } from '../store/keys/key-views.ts'
 import { listStatuses } from '../store/reads/phases.ts'
 import { eventsAfter, read } from '../store/reads/views.ts'
 import { replay, skipUnread } from '../subscription/operations.ts'
+import { dispatchFactsOf } from '../workers/statistics.ts'
 import { changeJobs, rowsOf } from './change-jobs.ts'
 import type { JobLeader } from './job-leader.ts'
 
@@ -81,10 +83,11 @@ export const LEADER_CALLS = {
   }),
 
   // Operators.
-  list: call(messages.listStatuses, async ({ store, migration }, request) => {
-    const isOfDead = !('phase' in request.which) || request.which.phase === 'dead'
+  list: call(messages.listStatuses, async ({ store, migration, dispatch }, { which: given, ...rest }) => {
+    const which = 'partition' in given ? { runId: await dispatch.subscription.cursor.runIdAt(given) } : given
+    const isOfDead = !('phase' in which) || which.phase === 'dead'
     const lacksJobs = isOfDead && !(await migration.isWhole())
-    return { ...(await listStatuses(store, request)), ...(lacksJobs && { lacksJobs }) }
+    return { ...(await listStatuses(store, { ...rest, which })), ...(lacksJobs && { lacksJobs }) }
   }),
   listWhole: call(messages.listWhole, async ({ lists, migration }, asked) => {
     const lacksJobs = asked.phases.includes('dead') && !(await migration.isWhole())
@@ -102,6 +105,16 @@ export const LEADER_CALLS = {
       const isSet = await store.write(transaction => setKey(transaction, body))
       return isSet ? viewOfKey(store, body) : 'noRoom'
     }),
+  ),
+
+  countWorkers: call(messages.countWorkers, async ({ store, dispatch }) => {
+    return (await dispatchFactsOf(store, dispatch)).workers.length
+  }),
+
+  // About the jobs of older releases.
+  dropOldDelayed: call(messages.dropOldDelayed, ({ store }, request) => dropOldDelayed(store, request), ONCE),
+  locateOldJob: call(messages.locateOldJob, async ({ store, dispatch }, { id }) =>
+    locateOldJob(store, await dispatch.subscription.cursor.known(), id),
   ),
 
   // About the subscription.

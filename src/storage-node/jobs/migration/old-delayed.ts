@@ -5,11 +5,68 @@ import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import type { ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isSwitched } from '../../../shared/metadata/subscriptions.ts'
+import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { idHash } from '../log/id-hash.ts'
 import { NotLeaderOrNotReady } from '../log/not-ready.ts'
+import { dataOfRecord } from '../store/changes/record-jobs.ts'
 import { refusal } from '../store/changes/steps.ts'
+import { jobTestOf, searchedIn } from '../store/job-filter.ts'
 import type { Store } from '../store/store.ts'
+import { type Cursor, isBefore } from '../subscription/cursor.ts'
+
+const RECORDS_AT_ONCE = 4_000
+/** A request between nodes must not last long. */
+const REQUEST_MS = 2_000
+
+/** A purge of the queue with the name of their topic takes them, as it has done in that release. Those on their way are left. */
+export async function dropOldDelayed(
+  { queueLog, broker }: Store,
+  {
+    filter,
+    isDryRun,
+    after,
+    upTo = Number.POSITIVE_INFINITY,
+  }: Omit<RequestIn<typeof messages.dropOldDelayed>, 'topicId'>,
+): Promise<NonNullable<ResponseIn<typeof messages.dropOldDelayed>>> {
+  const test = jobTestOf(filter) ?? (() => true)
+  const stopAt = broker.clock.monotonic() + REQUEST_MS
+  const left = Array.from(queueLog.jobs.all(), entry => ({ ...entry, table: 'jobs' as const }))
+    .filter(({ offset }) => offset > after)
+    .sort((a, b) => a.offset - b.offset)
+  let count = 0
+  while (left.length > 0) {
+    const entries = left.splice(0, RECORDS_AT_ONCE)
+    const records = await queueLog.recordsOf(entries)
+    const keys = entries.flatMap(entry => {
+      if (!queueLog.isCurrent(entry) || queueLog.pending.hasJob(entry.offset)) return []
+      const record = records.get(entry.offset)
+      if (record === undefined) throw new NotLeaderOrNotReady()
+      const job = searchedIn({ id: `${record.key}` }, dataOfRecord(deliveredForm(record)))
+      return record.timestamp <= upTo && test(job) ? [record.key] : []
+    })
+    if (!isDryRun && keys.length > 0) {
+      const isStored =
+        queueLog.appendAll(keys.map(key => ({ key, value: null }))) && (await queueLog.committed())
+      if (!isStored) throw new NotLeaderOrNotReady()
+    }
+    count += keys.length
+    if (left.length > 0 && broker.clock.monotonic() > stopAt) return { count, next: entries.at(-1)!.offset }
+  }
+  return { count, next: null }
+}
+
+/** For an id that no job has. */
+export function locateOldJob(
+  { queueLog }: Store,
+  cursor: Cursor | null,
+  id: string,
+): 'delayed' | 'unread' | 'nowhere' {
+  if (queueLog.jobs.get(idHash(Buffer.from(id))) !== undefined) return 'delayed'
+  return cursor !== null && isBefore(cursor, cursor.takeOver?.ends) ? 'unread' : 'nowhere'
+}
 
 /**
  * Returns why a further queue's cancel of an id has not reached all that it may mean; null: it has. A delayed record will run in

@@ -15,6 +15,8 @@ export type Signal = {
   readonly bytes: number
   readonly until: number
   readonly turn: number
+  /** It is not kept for later jobs at all. Turns tell those, since the time of an event is its producer's. */
+  readonly isForPresent?: true | undefined
 }
 
 export type Mailbox = { readonly to: Addressee; readonly name: string; readonly signals: readonly Signal[] }
@@ -32,13 +34,17 @@ export function takenBy(
   job: Status,
 ): { readonly value: string; readonly left: Mailbox } | null {
   const meant = boxes.flatMap(box => {
-    const signal = box.signals.find(({ until }) => 'runId' in box.to || existsSince(job) <= until)
+    const signal = box.signals.find(one => 'runId' in box.to || isInTime(job, one))
     return signal === undefined ? [] : [{ box, signal }]
   })
   const [oldest] = meant.sort((a, b) => a.signal.turn - b.signal.turn)
   if (oldest === undefined) return null
   const { box, signal } = oldest
   return { value: signal.value, left: { ...box, signals: box.signals.filter(one => one !== signal) } }
+}
+
+function isInTime(job: Status, { until, turn, isForPresent }: Signal): boolean {
+  return isForPresent ? (job.serial ?? 0) <= turn : existsSince(job) <= until
 }
 
 /** The job of an event counts from the time of that event, also if it has waited in its topic. */

@@ -104,6 +104,12 @@ export function started(
   }
 }
 
+/** For a queue with the name of a deleted one. Its log is gone, so any offset may have had a job, for another event. */
+export function withNewRunIds(cursor: Cursor, now: number): Cursor {
+  const generation = nextGeneration(cursor, now)
+  return { ...cursor, restores: [{ ends: [], generation }], lastGeneration: generation }
+}
+
 /** For a topic with another id: a restored one has the same offsets under other epochs, up to `restoredEnds`. Any other is read from its start. */
 export function inOtherTopic(
   cursor: Cursor,
@@ -332,7 +338,11 @@ export function neededFrom({ next, replays }: Cursor): number[] {
 }
 
 /** Returns the run id of an event's job. No two reads of an offset give the same. */
-export function runIdAt(cursor: Cursor, { partition, replay }: Lane, offset: number): string {
+export function runIdAt(
+  cursor: Pick<Cursor, 'reusedBefore' | 'generation' | 'restores'>,
+  { partition, replay }: Lane,
+  offset: number,
+): string {
   const ofCut = offset < (cursor.reusedBefore[partition] ?? 0) ? cursor.generation : 0
   const ofRestore = cursor.restores?.findLast(({ ends }) => offset >= (ends[partition] ?? 0))?.generation ?? 0
   const generation = replay ?? Math.max(ofCut, ofRestore)

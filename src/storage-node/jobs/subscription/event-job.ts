@@ -1,6 +1,8 @@
 // What a queue makes of an event, by its `where` and its `keyBy`. No event is dropped because it cannot be understood.
 
 import { DmqError } from 'dmq-wire/base/errors'
+import type { Change } from 'dmq-wire/rest/job-change-schemas'
+import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { RecentMap } from '../../../shared/base/recent-map.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
@@ -72,10 +74,10 @@ export function parkingKeyOf(
   return job.lacksSchema ? null : hashOfKey(job.key)
 }
 
-/** Null: the event does not match. */
+/** Null: the event does not match. A tombstone has no fields, so it keeps the key of its record. */
 export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: Selection): EventJob | null {
   const { headers, unreadable } = event
-  const ownKey = keyBy === null ? event.key : null
+  const ownKey = keyBy === null || event.value === null ? event.key : null
   const lost = (fault: string): EventJob => ({
     key: null,
     value: null,
@@ -108,7 +110,7 @@ export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: S
     if (error instanceof DmqError) return undecoded(error.message)
     throw error
   }
-  const job = { key: keyBy === null ? ownKey : keyIn(fieldAt(json, keyBy)), value, headers }
+  const job = { key: keyBy === null || value === null ? ownKey : keyIn(fieldAt(json, keyBy)), value, headers }
   return tooLarge(job) === null
     ? { ...job, ...(decoded !== null && { isDecoded: true }) }
     : undecoded(tooLarge(job)!)
@@ -117,8 +119,22 @@ export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: S
 /** Returns the job of an event with the key that another `keyBy` gives it. */
 export function keyedBy(keyBy: string, event: Event, job: EventJob): EventJob {
   const path = keyBy === '' ? null : pathIn(keyBy)
-  const json = path === null || job.value === null ? null : parsedJson(job.value.toString())
-  return { ...job, key: path === null ? event.key : keyIn(fieldAt(json, path)) }
+  return { ...job, key: path === null || event.value === null ? event.key : keyOfValue(job.value, path) }
+}
+
+/** Gives each job that is sent without a key the one that an event with its value would have. */
+export function withKeysBy(keyBy: string, changes: Change[]): Change[] {
+  const path = keyBy === '' ? null : pathIn(keyBy)
+  if (path === null) return changes
+  return changes.map(change => {
+    const { add } = change
+    if (add === undefined || add.key != null || add.past !== undefined) return change
+    return { ...change, add: { ...add, key: contentOf(keyOfValue(bytesOf(add.value), path)) } }
+  })
+}
+
+function keyOfValue(value: Buffer | null, path: Path): Buffer | null {
+  return value === null ? null : keyIn(fieldAt(parsedJson(value.toString()), path))
 }
 
 function tooLarge(job: Pick<Event, 'key' | 'value' | 'headers'>): string | null {

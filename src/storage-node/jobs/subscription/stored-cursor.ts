@@ -6,7 +6,16 @@ import { beginTakeOver, endTakeOver } from '../migration/records/old-records.ts'
 import type { Position } from '../rules/attempt.ts'
 import type { Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
-import { type Cursor, grown, inOtherTopic, isBefore, started, withGates } from './cursor.ts'
+import {
+  type Cursor,
+  grown,
+  inOtherTopic,
+  isBefore,
+  runIdAt,
+  started,
+  withGates,
+  withNewRunIds,
+} from './cursor.ts'
 import { pastGatesOf } from './past-gates.ts'
 import type { Topics } from './topics.ts'
 
@@ -44,6 +53,12 @@ export class StoredCursor {
     if (cursor === null || cursor.next.length >= (this.#store.source?.rows.length ?? 0)) return cursor
     await this.follow().catch(nullIfRefused)
     return this.known()
+  }
+
+  /** Resolves with the run id that the event at this position has outside replays. */
+  async runIdAt({ partition, offset }: Position): Promise<string> {
+    await this.#load()
+    return runIdAt(this.#cursor ?? { reusedBefore: [], generation: 0 }, { partition, replay: null }, offset)
   }
 
   async #load(): Promise<void> {
@@ -84,19 +99,22 @@ export class StoredCursor {
   }
 
   async #fitted(cursor: Cursor | undefined, topic: Topic, from: string): Promise<Cursor> {
-    const { rules, queueLog } = this.#store
+    const { rules, queueLog, broker, queue } = this.#store
     const source = { topicId: topic.id, lineage: lineageOf(topic) }
     const partitions = topic.rows.length
     if (cursor?.from !== from) {
       const start = startIn(from)
       // The log is kept from an earlier queue with this name, and has the jobs of the events that this has read.
-      if (start === 'earliest' && cursor?.topicId === topic.id) return { ...cursor, from }
+      if (start === 'earliest' && cursor?.lineage === source.lineage) return { ...cursor, from }
       const { next, takeOver } =
         start === 'shareGroup'
           ? await beginTakeOver(this.#store, topic)
           : { next: await this.#offsetsOf(start, topic), takeOver: undefined }
       const gates = start === 'latest' ? [] : rules.isOrdered ? await pastGatesOf(this.#topics, topic) : null
-      return withGates({ ...started(cursor, from, source, next, queueLog.now), takeOver }, gates)
+      const first = withGates({ ...started(cursor, from, source, next, queueLog.now), takeOver }, gates)
+      const { deletions = [] } = broker.clusterView.image.cluster
+      const isNameReused = deletions.some(one => 'queue' in one && one.queue === queue)
+      return isNameReused && start !== 'shareGroup' ? withNewRunIds(first, queueLog.now) : first
     }
     if (cursor.topicId !== topic.id)
       return inOtherTopic(cursor, source, partitions, restoredEndsOf(topic), queueLog.now)

@@ -21,6 +21,7 @@ import {
 } from '../../../shared/protocol/peers/bulk-messages.ts'
 import { parsedJson } from '../../../shared/where/comparison.ts'
 import type { Stepped } from '../bulk/bulk-changes.ts'
+import type { LeaderResponse } from '../leader/leader-client.ts'
 import { jobTestOf } from '../store/job-filter.ts'
 import type { QueueJobs } from './queue-jobs.ts'
 import { viewOfQueue } from './queue-view.ts'
@@ -66,12 +67,49 @@ const NOTHING: BulkPage = { tally: {}, spared: 0, idTaken: 0, left: 0, relatives
 /** `after`: the `next` of the last request. */
 export async function changeMany(queue: QueueJobs, request: BulkRequest, after?: string): Promise<BulkPage> {
   const { action, phases, filter, isDryRun = false } = request
-  const hasFilter = jobTestOf(filter) !== null
-  const wanted = { action, phases: [...phases], ...(hasFilter && { filter: filter! }) }
-  if (after !== undefined) return goOn(queue, { wanted, isDryRun }, parsed(Cursor, after, NO_CURSOR), NOTHING)
+  const wanted = { action, phases: [...phases], ...(jobTestOf(filter) !== null && { filter: filter! }) }
+  const change = { wanted, isDryRun }
+  if (after !== undefined) return goOn(queue, change, parsed(Cursor, after, NO_CURSOR), NOTHING)
+  const counted = request.asOf === undefined ? undefined : boundaryOf(queue, request.asOf)
+  // These go first, since one that falls due becomes an unread event.
+  const old = await dropOldDelayed(queue, change, counted?.shown?.at)
+  const page = await begin(queue, change, counted)
+  return old === 0
+    ? page
+    : { ...page, tally: { ...page.tally, scheduled: (page.tally.scheduled ?? 0) + old } }
+}
+
+/** Resolves with their number. */
+async function dropOldDelayed(
+  queue: QueueJobs,
+  { wanted, isDryRun }: Change,
+  upTo: number | undefined,
+): Promise<number> {
+  const { action, phases, filter } = wanted
+  if (action === 'retry' || !phases.includes('scheduled') || !queue.hasHadRecords) return 0
+  const request = { isDryRun, ...(filter && { filter }), ...(upTo !== undefined && { upTo }) }
+  let sum = 0
+  for (let after: number | null = -1; after !== null;) {
+    const page: LeaderResponse<'dropOldDelayed'> = await queue.ask(
+      'dropOldDelayed',
+      { ...request, after },
+      'COMMIT_TIMEOUT',
+    )
+    sum += page.count
+    after = page.next
+  }
+  return sum
+}
+
+async function begin(
+  queue: QueueJobs,
+  { wanted, isDryRun }: Change,
+  counted: Boundary | undefined,
+): Promise<BulkPage> {
+  const { action, phases } = wanted
+  const hasFilter = wanted.filter !== undefined
   if (isDryRun && !hasFilter) return previewAll(queue, wanted)
 
-  const counted = request.asOf === undefined ? undefined : boundaryOf(queue, request.asOf)
   const takesUnread = takesUnreadIn(queue, wanted)
   const mayLeaveParked = action !== 'retry' && phases.includes('blocked') !== phases.includes('available')
   const view = (isDryRun && takesUnread) || mayLeaveParked ? await viewOfQueue(queue) : undefined

@@ -10,7 +10,7 @@ import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { hasSubscription, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
+import { hasSubscription, isSwitched, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
 import { requireServing } from '../../node/serving.ts'
@@ -51,6 +51,11 @@ export class QueueJobs {
 
   get rules(): ShareRules {
     return shareRulesOf(this.access.node.image.cluster, this.name)
+  }
+
+  /** True: it has been a share group, whose jobs were records of its topic. */
+  get hasHadRecords(): boolean {
+    return isSwitched(this.rules.subscription!.from)
   }
 
   /** The topic whose permissions guard its jobs. It may be deleted. */
@@ -107,7 +112,9 @@ export class QueueJobs {
         'UNKNOWN_PARTITION',
         `${topic.name} has no partition ${partition}: it has ${topic.rows.length}, from 0 on`,
       )
-    const own = await this.#find({ runId: `${partition}-${offset}` })
+    const current = await this.#find({ partition, offset })
+    // A job keeps the run id that it has got before its topic was cut.
+    const own = current.length > 0 ? current : await this.#find({ runId: `${partition}-${offset}` })
     // The job of a record that an older release has sent has the id and the run id of its headers.
     const id =
       own.length > 0 || topic === undefined ? undefined : await idGivenAt(this.access, topic, position)
@@ -141,6 +148,7 @@ export class QueueJobs {
         : id === undefined
           ? `at ${partition}:${offset}`
           : `with the id ${JSON.stringify(id.slice(0, 200))}`
+    if (all.length === 0 && id !== undefined && this.hasHadRecords) await this.#refuseOldJob(id)
     if (all.length === 0) throw new DmqError('UNKNOWN_JOB', `the queue ${this.name} has no job ${name}`)
     const listed = all.map(job => `${JSON.stringify(job.runId)} is ${job.phase}`)
     throw new DmqError(
@@ -148,6 +156,22 @@ export class QueueJobs {
       `the queue ${this.name} has ${all.length < FOUND_MAX ? all.length : 'many'} jobs ${name}: ${listed.join(', ')}. Name one by its run id, with --run or { runId }`,
       { jobs: all.map(({ state, partition, offset, runId }) => ({ state, partition, offset, runId })) },
     )
+  }
+
+  /** A job that an older release has sent may still run without having a status. "There is none" would pass for its removal. */
+  async #refuseOldJob(id: string): Promise<void> {
+    const place = await this.ask('locateOldJob', { id })
+    const job = JSON.stringify(id.slice(0, 200))
+    if (place === 'delayed')
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `${job} is a delayed record of the topic ${this.name}, and no job yet. Use cancel, or: ${commandLine('topic delayed', [this.name], { '--cancel': id })}`,
+      )
+    if (place === 'unread')
+      throw new DmqError(
+        'SEARCH_INCOMPLETE',
+        `${job} may be among the jobs that an older release has left in the topic of ${this.name}, and that are unread. Try again when its workers have come further, or purge its key`,
+      )
   }
 
   /** Retries or removes this very job. `reach` left out: its children go on without it. */

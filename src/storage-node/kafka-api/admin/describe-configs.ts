@@ -4,6 +4,7 @@ import { purposeOf } from '../../../shared/metadata/config-purposes.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUP_CONFIG, GROUP_HEARTBEAT } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
+import { FROM } from '../../../shared/metadata/share-config.ts'
 import {
   CONFIG_TYPE,
   type DescribedConfig,
@@ -83,6 +84,11 @@ function found(
         `this is broker ${brokerId}; broker ${resourceName} knows its own configs`,
       )
     case RESOURCE.group:
+      if (isOldBackup(image, resourceName, configurationKeys ?? []))
+        return failed(
+          KAFKA_ERRORS.UNSUPPORTED_VERSION,
+          `a copy of the queue ${resourceName} needs dmq 0.9 or later`,
+        )
       if (resourceName !== '') return { ...DONE, configs: groupConfigs(context, resourceName) }
       return failed(KAFKA_ERRORS.INVALID_REQUEST, 'a group has a name')
     case RESOURCE.logger:
@@ -114,6 +120,12 @@ function groupConfigs({ broker, groups }: KafkaContext, groupId: string): Descri
       usual,
     ])
   })
+}
+
+/** `dmq copy` asks for the configs that its release knows. Without those of its subscription, a restored queue would run its events again. */
+function isOldBackup({ cluster }: Image, name: string, keys: readonly string[]): boolean {
+  const isOfCopy = keys.includes('dmq.share.tracked') && keys.includes('share.auto.offset.reset')
+  return isOfCopy && !keys.includes(FROM) && FROM in (ownConfigOf(cluster, { kind: 'group', name }) ?? {})
 }
 
 function backupFacts({ broker, security: { mode } }: KafkaContext): DescribedConfig {

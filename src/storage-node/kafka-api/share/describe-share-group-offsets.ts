@@ -97,8 +97,9 @@ async function described(
       }),
     }
   })
+  const workers = wantsJobs && (await context.hasWorkers(groupId)) && { hasWorkers: true }
   const error = await shard.shares.committed()
-  return error === null ? { groupId, topics: answers, ...DONE } : failed(shareRefusal(error))
+  return error === null ? { groupId, topics: answers, ...DONE, ...workers } : failed(shareRefusal(error))
 }
 
 function offsetOf(

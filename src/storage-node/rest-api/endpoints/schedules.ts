@@ -89,7 +89,7 @@ export const handleMoveScheduledJob = storageEndpoint(
     if (result === 'moved') return { dueAt }
     throw new DmqError(
       'UNKNOWN_JOB',
-      `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it again`,
+      `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it again, unless it sleeps: such a job has begun, and dmq job retry wakes it`,
     )
   },
 )

@@ -188,7 +188,13 @@ export const describeShareGroupOffsets = api({
   response: {
     throttleTimeMs: i32,
     groups: list(
-      struct({ groupId: text, topics: list(struct({ ...topic, partitions: list(offset) })), ...error }),
+      struct({
+        groupId: text,
+        topics: list(struct({ ...topic, partitions: list(offset) })),
+        ...error,
+        /** Our own field, in the response to `wantsJobs`. The workers of a queue are no members of its group. */
+        hasWorkers: bool.tagged(10_000, 0).omissible(),
+      }),
     ),
   },
   refuse: ({ groups }, refusal) => ({ groups: groups.map(({ groupId }) => ({ groupId, ...refusal })) }),

@@ -70,6 +70,7 @@ function send(
     bytes: Buffer.byteLength(value),
     until,
     turn: transaction.count('lastTurn'),
+    isForPresent: keepMs === 0 || undefined,
   })
   if (typeof box === 'string') return refusal('MESSAGE_TOO_LARGE', box)
   // A signal for an existing job needs no capacity, because it may be the only way to unblock a full queue.

@@ -73,7 +73,10 @@ function longestWaiting(table: StatusTable): Row | undefined {
   return oldest
 }
 
-type Asked = Omit<RequestIn<typeof messages.listStatuses>, 'topicId'>
+type Request = RequestIn<typeof messages.listStatuses>
+type Asked = Omit<Request, 'topicId' | 'which'> & {
+  readonly which: Exclude<Request['which'], { partition: unknown }>
+}
 export type Listed = NonNullable<ResponseIn<typeof messages.listStatuses>>
 
 /** Lists jobs for monitoring. It writes nothing to prove leadership, so a deposed leader may still answer. */

@@ -1,0 +1,71 @@
+// The run ids and the keys that the jobs of events get.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { until } from '../harness/until.ts'
+import { create, dmq, drain, scene, useScene, write } from './event-scene.ts'
+import { QUIETLY } from './scene.ts'
+
+useScene()
+
+test('a queue with the name of a deleted one gives no run id again, and finds its jobs by position', async () => {
+  const runIds: string[] = []
+  for (const order of ['first', 'second', 'third']) {
+    const queue = await create('charges')
+    await queue.publish(order)
+    runIds.push(...(await drain(queue)).map(({ runId }) => runId))
+    assert.match((await dmq('job', 'show', 'charges', '0:0')).out, new RegExp(order))
+    assert.equal((await dmq('queue', 'delete', 'charges', '--yes')).code, 0)
+  }
+  assert.equal(runIds[0], '0-0')
+  assert.equal(new Set(runIds).size, 3)
+})
+
+test('a signal for a position reaches the job there, also if that has an id of its own', async () => {
+  const queue = await create('reminders')
+  queue.work(job => job.waitForSignal('ok'), QUIETLY)
+  await dmq('produce', 'reminders', '--value', '1', '--delay', '1ms', '--id', 'rem-1')
+  await until('it waits', async () => (await queue.job('rem-1'))?.waitsFor)
+  await dmq('job', 'signal', 'reminders', '0:0', '--name', 'ok', '--value', '7')
+  assert.equal(await queue.result('rem-1'), 7)
+})
+
+test('keyBy gives a send its key, and leaves a tombstone that of its record', async () => {
+  const queue = await create('rows', { keyBy: 'id', order: 'key' })
+  await scene.cluster.produce('rows', { key: '7', value: '{"id":7}' }, { key: '7', value: null })
+  await queue.send({ id: 7, isSent: true })
+  const jobs = await drain(queue, ({ value, attempt }) => assert(value?.isSent || !value || attempt > 1))
+  assert.deepEqual(
+    jobs.map(({ key, value }) => [key, value]),
+    [{ id: 7 }, { id: 7 }, null, { id: 7, isSent: true }].map(value => ['7', value]),
+  )
+  await queue.send({ id: 7 }, { key: 'own' })
+  await queue.send({})
+  assert.deepEqual((await drain(queue)).map(({ key }) => key).sort(), [null, 'own'])
+})
+
+test('an event without a key is refused where its partition decides its order', async () => {
+  const ordered = await create('accounts', { keyBy: 'account', order: 'key' })
+  await assert.rejects(ordered.publish({ account: 'a' }), /no key.*the same for each account/)
+  assert.equal((await ordered.publish({ account: 'a' }, { key: 'a' })).offset, 0)
+  const fair = await create('tenants', { keyBy: 'tenant', fair: true })
+  assert.equal((await fair.publish({ tenant: 'a' })).offset, 0)
+})
+
+test('a signal that is not kept reaches no later event, whatever its timestamp says', async () => {
+  const queue = await create('approvals')
+  await queue.send(0, { key: 'k', delay: '300d' })
+  await queue.sendSignal({ key: 'k' }, 'ok', 'stale', { keep: 0 })
+  await scene.cluster.produce('approvals', { key: 'k', value: '1', timestamp: 1 })
+  queue.work(async job => (await job.waitForSignal('ok', { timeout: 1 })) ?? 'timeout', QUIETLY)
+  assert.equal(await queue.result('0-0'), 'timeout')
+})
+
+test('an application starts on a topic that has grown, and is told that from is ignored', async () => {
+  await create('growing', { partitions: 2 })
+  await write('growing', 1)
+  await dmq('topic', 'alter', 'growing', '--partitions', '4')
+  await create('growing', { partitions: 2 })
+  await assert.rejects(create('growing', { partitions: 5 }), /partitions is 4, not 5/)
+  assert.match((await dmq('queue', 'create', 'growing', '--from', 'latest')).err, /only for a new queue/)
+})
