@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { ReplayOptions } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
-import { create, dmq, drain, scene, useScene, write } from './event-scene.ts'
+import { create, dmq, drain, numbers, scene, useScene, write } from './event-scene.ts'
 import { QUIETLY } from './scene.ts'
 
 useScene()
@@ -68,4 +69,21 @@ test('an application starts on a topic that has grown, and is told that from is 
   await create('growing', { partitions: 2 })
   await assert.rejects(create('growing', { partitions: 5 }), /partitions is 4, not 5/)
   assert.match((await dmq('queue', 'create', 'growing', '--from', 'latest')).err, /only for a new queue/)
+})
+
+test('a replay by time takes the events with those timestamps wherever they lie, also parked ones', async () => {
+  const queue = await create('days', { fair: true })
+  const eventsAt = (timestamp: number, count: number) =>
+    numbers(count).map(() => ({ key: 'k', value: `${timestamp}`, timestamp }))
+  await scene.cluster.produce('days', ...eventsAt(3_000, 2), ...eventsAt(2_000, 1_200), ...eventsAt(1_000, 3))
+  await scene.cluster.produce('days', ...eventsAt(3_000, 4), ...eventsAt(2_000, 5))
+  await drain(queue)
+  async function replayed(options: ReplayOptions): Promise<unknown> {
+    await queue.replay(options)
+    const days = Map.groupBy(await drain(queue), ({ value }) => value)
+    return Array.from(days, ([day, jobs]) => [day, jobs.length])
+  }
+  assert.deepEqual(await replayed({ from: new Date(2_000), to: new Date(3_000) }), [[2_000, 1_205]])
+  assert.deepEqual(await replayed({ from: new Date(3_000) }), [[3_000, 6]])
+  assert.deepEqual(await replayed({ from: { 0: 1_202 }, to: { 0: 1_204 } }), [[1_000, 2]])
 })

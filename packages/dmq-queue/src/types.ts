@@ -140,7 +140,7 @@ export interface Queue<Value, Result = unknown> {
   ): Promise<string[]>
   /** Writes an event to the queue's topic, for all its queues and consumers. It is stored once, also if its request is retried. Null writes a tombstone. */
   publish(value: Value | null, options?: PublishOptions): Promise<Published>
-  /** Makes new jobs of events that this queue has read. Resolves with the number of offsets that it will read again. */
+  /** Makes new jobs of events that this queue has read. Resolves with the number of offsets from `from` to `to`, which lacks events that were written late. */
   replay(options: ReplayOptions): Promise<number>
   /** Cancels the scheduled job with this id, if one still waits. */
   cancel(id: string): Promise<void>
@@ -756,7 +756,7 @@ export type BatchOptions<Value = unknown> = WorkOptions<Value> & {
 export type WorkOptions<Value = unknown> = {
   /** How many handlers run at a time. Default: 1. */
   readonly concurrency?: number | undefined
-  /** How many jobs the worker holds beyond those that run. It makes short jobs faster, and a crash costs them an attempt. Default: 0. */
+  /** How many jobs the worker holds beyond those that run. It makes short jobs faster, and a crash counts as a stall for them. Default: 0. */
   readonly prefetch?: number | undefined
   /** An attempt that takes longer has failed, and its slot goes to the next job. Default: no limit. */
   readonly timeoutMs?: number | undefined

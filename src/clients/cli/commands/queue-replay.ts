@@ -28,7 +28,7 @@ export function replay(group: Command): void {
         const body = { from, to, dryRun: !yes, requestId: randomUUID() }
         const request = requestOf(routes.replayQueue, { params: { groupId }, body })
         const { events } = (await client.exchange({ ...request, isIdempotent: true })).body
-        const what = `up to ${counted(events, 'event')}`
+        const what = `up to ${counted(events, 'event')}${typeof to === 'string' ? ', and any of that time that came late,' : ''}`
         print({ events, isDone: yes }, () =>
           yes ? `${what} will run again` : `${what} would run again\n\n${UNCHANGED}`,
         )

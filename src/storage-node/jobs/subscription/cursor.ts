@@ -24,7 +24,12 @@ export type Purge = {
   /** How far each replay had read, by its generation, and the cursor under 0. Events before that were parked. */
   readonly readTo?: Readonly<Record<number, Offsets>>
   readonly sparesParked?: boolean | undefined
+  /** Set if it only keeps the replay of this generation to these times. Like any purge, it has to outlast that for its parked events. */
+  readonly outside?: Times | undefined
 }
+
+/** Epoch milliseconds. `to` is left out. */
+export type Times = { readonly from?: number | undefined; readonly to?: number | undefined }
 
 /** The offsets from `ends` on may have had jobs in the time that the restore has undone. So their jobs have `generation` in their run ids. */
 type Restore = { readonly ends: Offsets; readonly generation: number }
@@ -267,6 +272,7 @@ export function purged(
 
 /** True if a purge has come after an event, and before its job. */
 export function isPurgeOf(purge: Purge, lane: Lane, offset: number): boolean {
+  if (purge.outside !== undefined) return lane.replay === purge.generation
   if (purge.sparesParked && wasParkedAt(purge, lane, offset)) return false
   return lane.replay === null ? offset < (purge.ends[lane.partition] ?? 0) : lane.replay <= purge.generation
 }
@@ -304,16 +310,27 @@ export function replayOf(
   }
 }
 
-export function withReplay(cursor: Cursor, replay: Replay, id: string): Cursor {
+/** `times`: it takes only the events with these timestamps. */
+export function withReplay(
+  cursor: Cursor,
+  replay: Replay,
+  request: Cursor['requests'][number],
+  times: Times = {},
+): Cursor {
+  const hasTimes = (times.from ?? times.to) !== undefined
+  const others = hasTimes ? [{ filter: {}, ends: [], generation: replay.generation, outside: times }] : []
   return tidied({
     ...cursor,
+    purges: [...cursor.purges, ...others],
     lastGeneration: replay.generation,
     replays: [...cursor.replays, replay],
-    requests: [
-      ...cursor.requests.slice(1 - REQUESTS_KEPT),
-      { id, events: sumOf(leftOf([replay], replay.next.length)) },
-    ],
+    requests: [...cursor.requests.slice(1 - REQUESTS_KEPT), request],
   })
+}
+
+/** A record without a timestamp counts by its offset alone. */
+export function isOutside({ from = 0, to = Number.POSITIVE_INFINITY }: Times, timestamp: number): boolean {
+  return timestamp >= 0 && (timestamp < from || timestamp >= to)
 }
 
 /** Counts by partition the offsets that replays have yet to read. */

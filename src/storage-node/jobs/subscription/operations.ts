@@ -100,7 +100,7 @@ async function countBetween(
   return Math.max(0, sumOf(counts.map((count, i) => (count === UNKNOWN ? 0 : i % 2 === 0 ? count : -count))))
 }
 
-/** Resolves with the number of offsets that are read again. */
+/** Resolves with the number of offsets from `from` to `to`. */
 export async function replay(subscription: Subscription, body: ReplayBody): Promise<number> {
   const { store, cursor, topics } = subscription
   const { now } = store.queueLog
@@ -110,21 +110,23 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
     Math.max(one, firsts[i]!),
   )
   const to = body.to === undefined ? [] : await offsetsOf(subscription, topic, 'to', body.to)
-  if (
-    typeof body.from === 'string' &&
-    typeof body.to === 'string' &&
-    (parsePastTime(body.from, now) ?? 0) > parsePastTime(body.to, now)!
-  )
+  const timeOf = (place: unknown): number | undefined =>
+    (typeof place === 'string' ? parsePastTime(place, now) : null) ?? undefined
+  const times = { from: timeOf(body.from), to: timeOf(body.to) }
+  if ((times.from ?? 0) > (times.to ?? Number.POSITIVE_INFINITY))
     throw new DmqError('INVALID_REQUEST', `from is ${body.from}, which is later than to, ${body.to}`)
 
   const gates = store.rules.isOrdered ? await pastGatesOf(topics, topic) : []
   let events = 0
   await change(subscription, topic, latest => {
-    const wanted = replayOf(latest, from, to, now, gates)
+    const between = replayOf(latest, from, to, now, gates)
+    // An event that was written late lies behind those of later times.
+    const wanted = times.to === undefined ? between : replayOf(latest, from, [], now, gates)
     const known = latest.requests.find(({ id }) => id === body.requestId)
-    events = known?.events ?? sumOf(leftOf([wanted], wanted.next.length))
-    if (known !== undefined || body.dryRun || events === 0) return latest
-    if (latest.replays.length < REPLAYS_MAX) return withReplay(latest, wanted, body.requestId!)
+    events = known?.events ?? sumOf(leftOf([between], between.next.length))
+    if (known !== undefined || body.dryRun || !isBefore(wanted, wanted.ends)) return latest
+    if (latest.replays.length < REPLAYS_MAX)
+      return withReplay(latest, wanted, { id: body.requestId!, events }, times)
     throw new DmqError(
       'INVALID_REQUEST',
       `${store.queue} has ${REPLAYS_MAX} replays that are not read yet. Let its workers catch up, or purge it`,

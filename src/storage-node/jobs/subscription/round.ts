@@ -9,7 +9,16 @@ import { withoutLimit } from '../store/capacity.ts'
 import { type JobTest, jobTestOf } from '../store/job-filter.ts'
 import type { OpenTransaction, Transaction } from '../store/transaction.ts'
 import { addEvent, isMatchOf, type Placing } from './add-event.ts'
-import { type Cursor, isPurgeOf, moved, rangeOf, runIdAt, wasParkedAt, withMergeEnd } from './cursor.ts'
+import {
+  type Cursor,
+  isOutside,
+  isPurgeOf,
+  moved,
+  rangeOf,
+  runIdAt,
+  wasParkedAt,
+  withMergeEnd,
+} from './cursor.ts'
 import type { EventJob } from './event-job.ts'
 import { keyedBy, parkingKeyOf } from './event-job.ts'
 import type { ParkedKeys } from './parking/parked-keys.ts'
@@ -123,6 +132,7 @@ export function isPurged(cursor: Cursor, origin: Origin, event: Event, job: Even
   return cursor.purges.some(purge => {
     const { filter, keyBy = origin.keyBy } = purge
     if (!isPurgeOf(purge, origin, event.offset)) return false
+    if (purge.outside !== undefined) return isOutside(purge.outside, event.timestamp)
     // A parked event keeps the key under which it is shown.
     const own =
       keyBy === origin.keyBy || wasParkedAt(purge, origin, event.offset) ? job : keyedBy(keyBy, event, job)

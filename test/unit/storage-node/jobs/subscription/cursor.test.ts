@@ -26,7 +26,7 @@ const lane = (partition: number, replay: number | null = null) => ({ partition, 
 const readTo = (cursor: Cursor, partition: number, next: number, replay: number | null = null) =>
   moved(cursor, [{ partition, replay, next, epoch: 1 }])
 const replayed = (cursor: Cursor, from: number[], to: number[] = []) =>
-  withReplay(cursor, replayOf(cursor, from, to, NOW), 'request')
+  withReplay(cursor, replayOf(cursor, from, to, NOW), { id: 'request', events: 3 })
 
 test('the first job of an event has its position for a run id, and a replay adds its generation', () => {
   const cursor = replayed(at(20), [17])
