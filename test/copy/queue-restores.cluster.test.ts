@@ -72,6 +72,43 @@ test('a deleted queue without a topic is restored by its name', async () => {
   assert.deepEqual(await drain(target!, target!.connect().queue('solo')), ['waits'])
 })
 
+test('a backup of a standby restores its queues where they were, also one without a topic', async () => {
+  await usedQueue('chained')
+  await (await source!.connect().createQueue('chained-solo', { topic: false })).send('alone')
+  await copy(`${from()} --to ${target!.cluster.restUrl} --topic chained*`)
+  await copy(`--from kafka://${target!.cluster.brokers[0]} --to ${join(home, 'chained')} --topic chained*`)
+  await copy(`${restoreLine('chained', source)} --rename chained=back --rename chained-solo=back-solo`)
+  assert.deepEqual(await drain(source!, source!.connect().queue('back')), ['waits'])
+  assert.deepEqual(await drain(source!, source!.connect().queue('back-solo')), ['alone'])
+  assert.match((await dmq(source!, 'queue', 'list')).out, /back-solo/)
+})
+
+test('a restored queue is in later backups although its topic was made again', async () => {
+  await usedQueue('remade')
+  await copy(`${from()} --to ${target!.cluster.restUrl} --topic remade --finish`)
+  await dmq(target!, 'topic', 'delete', 'remade', '--yes')
+  await target!.cluster.createTopic('remade')
+  await copy(`--from kafka://${target!.cluster.brokers[0]} --to ${join(home, 'remade')} --topic remade`)
+  await copy(`${restoreLine('remade', source)} --rename remade=remade-back`)
+  assert.deepEqual(await drain(source!, source!.connect().queue('remade-back')), ['waits'])
+})
+
+test('a live queue with the name of a copied one keeps its settings, whatever its parts are renamed to', async () => {
+  await source!.connect().createQueue('mail', { topic: 'there', where: 'other exists' })
+  await target!.connect().createQueue('mail', { topic: 'here', where: 'own exists' })
+  const renames = '--rename mail.scheduled=jobs --rename dlq.mail=dlq.jobs'
+  const told = await copy(`${from()} --to ${target!.cluster.restUrl} --topic there ${renames}`)
+  assert.match(told, /group mail: it is left alone/)
+  assert.match((await dmq(target!, 'queue', 'describe', 'mail')).out, /own exists/)
+})
+
+test('a backup fails if it takes a queue without its log', async () => {
+  await usedQueue('logless')
+  await dmq(source!, 'topic', 'delete', 'logless.scheduled', '--yes')
+  const line = `${from()} --to ${join(home, 'logless')} --topic logless`
+  assert.match(await refusedCopy(line), /logless.scheduled: it has the jobs of a queue/)
+})
+
 test('a standby follows a queue that is made again beside its kept topics', async () => {
   await usedQueue('again')
   const line = `${from()} --to ${target!.cluster.restUrl} --topic again`

@@ -41,6 +41,21 @@ describe('workBatch', () => {
     assert.deepEqual(batches[2], [1])
   })
 
+  test('a step whose result cannot be stored kills only its own job', async () => {
+    const queue = await newQueue({ backoff: 'off' })
+    await queue.sendMany(jobsOf(3))
+    queue.workBatch(
+      async jobs => {
+        for (const job of jobs)
+          await job.step('load', () => (job.value === 1 ? 'x'.repeat(2 ** 21) : 'small'))
+      },
+      { size: 3, wait: 20, ...QUIETLY },
+    )
+    await scene.cluster.drained(queue.name, PATIENTLY)
+    const phases = await Promise.all(['0', '1', '2'].map(async id => (await queue.job(id))!.phase))
+    assert.deepEqual(phases, ['completed', 'dead', 'completed'])
+  })
+
   test('decides single jobs, and fails the others with what it throws', async () => {
     const queue = scene.connect().queue<number>(await scene.newQueue({ attempts: 1 }), {
       parse: async value => (value === 3 ? assert.fail('odd value') : (value as number)),

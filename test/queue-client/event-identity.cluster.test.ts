@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { ReplayOptions } from '../../packages/dmq-queue/src/index.ts'
 import { until } from '../harness/until.ts'
 import { create, dmq, drain, numbers, scene, useScene, write } from './event-scene.ts'
-import { QUIETLY } from './scene.ts'
+import { HOUR_MS, PATIENTLY, QUIETLY } from './scene.ts'
 
 useScene()
 
@@ -14,7 +14,9 @@ test('a queue with the name of a deleted one gives no run id again, and finds it
   for (const order of ['first', 'second', 'third']) {
     const queue = await create('charges')
     await queue.publish(order)
-    runIds.push(...(await drain(queue)).map(({ runId }) => runId))
+    await queue.sendSignal('0-0', 'ok', order)
+    runIds.push((await drain(queue, job => job.waitForSignal('ok')))[0]!.runId)
+    assert.equal(await queue.result('0-0'), order)
     assert.match((await dmq('job', 'show', 'charges', '0:0')).out, new RegExp(order))
     assert.equal((await dmq('queue', 'delete', 'charges', '--yes')).code, 0)
   }
@@ -45,12 +47,39 @@ test('keyBy gives a send its key, and leaves a tombstone that of its record', as
   assert.deepEqual((await drain(queue)).map(({ key }) => key).sort(), [null, 'own'])
 })
 
-test('an event without a key is refused where its partition decides its order', async () => {
-  const ordered = await create('accounts', { keyBy: 'account', order: 'key' })
-  await assert.rejects(ordered.publish({ account: 'a' }), /no key.*the same for each account/)
-  assert.equal((await ordered.publish({ account: 'a' }, { key: 'a' })).offset, 0)
-  const fair = await create('tenants', { keyBy: 'tenant', fair: true })
-  assert.equal((await fair.publish({ tenant: 'a' })).offset, 0)
+test('keyBy gives children and repeating jobs their keys, before that of a parent', async () => {
+  const queue = await create('families', { keyBy: 'account' })
+  const children = [
+    { id: 'own', value: { account: 'b' } },
+    { id: 'inherits', value: {} },
+  ]
+  await queue.send({ account: 'a' }, { id: 'parent', children })
+  await queue.repeat('nightly', { account: 'c' }, { every: '1h' })
+  await scene.cluster.advance(HOUR_MS)
+  await until('the run is there', async () => (await queue.counts()).available === 3)
+  const keys = Object.fromEntries((await drain(queue)).map(({ id, key }) => [id, key]))
+  assert.deepEqual(keys, { own: 'b', inherits: 'a', parent: 'a', nightly: 'c' })
+})
+
+test('an event without a key goes to the partition of the field by which a queue is ordered', async () => {
+  const ordered = await create('accounts', { keyBy: 'account', order: 'key', partitions: 6 })
+  const source = await create('source')
+  await ordered.publish({ account: 'a' }, { key: 'a' })
+  for (const n of numbers(6)) {
+    await ordered.publish({ account: 'a', n })
+    await source.send(n)
+    await drain(source, job => job.publish('accounts', { value: { account: 'a' } }))
+  }
+  await scene.cluster.idle(source.name, PATIENTLY)
+  const records = await scene.cluster.records('accounts')
+  assert.deepEqual(
+    [
+      records.length,
+      new Set(records.map(({ partition }) => partition)).size,
+      records.filter(({ key }) => key).length,
+    ],
+    [13, 1, 1],
+  )
 })
 
 test('a signal that is not kept reaches no later event, whatever its timestamp says', async () => {
@@ -67,6 +96,7 @@ test('an application starts on a topic that has grown, and is told that from is 
   await write('growing', 1)
   await dmq('topic', 'alter', 'growing', '--partitions', '4')
   await create('growing', { partitions: 2 })
+  await assert.rejects(create('late', { topic: 'growing', partitions: 1 }), /partitions is 4, not 1/)
   await assert.rejects(create('growing', { partitions: 5 }), /partitions is 4, not 5/)
   assert.match((await dmq('queue', 'create', 'growing', '--from', 'latest')).err, /only for a new queue/)
 })

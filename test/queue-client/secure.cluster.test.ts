@@ -52,6 +52,17 @@ test('dmq/queue with TLS: logs in by password, token and certificate, and says w
   }
 })
 
+test('a worker that may not list the jobs of its queue is told so, and gets no empty list', async () => {
+  await using cluster = await SecureCluster.start(1, 1)
+  await cluster.change('POST', '/queues', { name: 'mails', ...SETTINGS })
+  const { password } = await cluster.user('worker', { work: ['mails'] })
+  await cluster.known()
+  const urls = cluster.nodes.storage[0]!.url.replace('http:', 'https:')
+  const login = { tls: { ca: cluster.ca }, user: 'worker', password }
+  await using connection = connect({ urls, ...login, timeoutMs: PATIENTLY.withinMs })
+  await assert.rejects(connection.queue('mails').jobs(), /DESCRIBE on the topic mails.scheduled/)
+})
+
 test('a stream with TLS: needs a login, judges each call, and ends with that login', async t => {
   await using cluster = await SecureCluster.start(1, 1)
   for (const name of ['mails', 'bills']) await cluster.change('POST', '/queues', { name, ...SETTINGS })

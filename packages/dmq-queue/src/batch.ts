@@ -1,4 +1,5 @@
 import { invalid } from './errors.ts'
+import { Reject } from './handler-errors.ts'
 import type { BatchHandler, BatchJob, Job } from './types.ts'
 
 /** Stands for the attempt of one job. */
@@ -11,6 +12,8 @@ export class Batch<Value> {
   /** In their order. Null: its value is still being parsed. */
   readonly #jobs: Map<Member, BatchJob<Value> | null>
   readonly #outcomes = new Map<Member, Outcome>()
+  /** A `Reject` that a step or the children of one job have raised says nothing of the other jobs. */
+  readonly #rejected = new Map<unknown, Member>()
   readonly #ended = Promise.withResolvers<Outcome>()
   #missing: number
   #isOver = false
@@ -33,9 +36,16 @@ export class Batch<Value> {
         throw invalid(`the outcome of job ${job.id} comes after the end of its handler. Await it there`)
       this.#outcomes.set(member, outcome)
     }
+    const own = (error: unknown): never => {
+      if (error instanceof Reject) this.#rejected.set(error, member)
+      throw error
+    }
+    const { step, addChildren } = job
     this.#jobs.set(
       member,
       Object.assign(job, {
+        step: (name: string, run: () => unknown) => step(name, run).catch(own),
+        addChildren: (...all: Parameters<typeof addChildren>) => addChildren(...all).catch(own),
         succeed: (result?: unknown) => decide({ result }),
         fail: (error: unknown) => decide({ error }),
         sleep: refuseWait,
@@ -45,8 +55,10 @@ export class Batch<Value> {
     this.#arrived()
     const ofAll = await this.#ended.promise
     const outcome = this.#outcomes.get(member) ?? ofAll
-    if ('error' in outcome) throw outcome.error
-    return outcome.result
+    if (!('error' in outcome)) return outcome.result
+    const { error } = outcome
+    if (outcome !== ofAll || (this.#rejected.get(error) ?? member) === member) throw error
+    throw new Error('another job has ended the handler of its batch', { cause: error })
   }
 
   /** Undefined: its handler has not decided this job alone. */

@@ -8,25 +8,21 @@ import { contentOfText } from 'dmq-wire/rest/exact-text'
 import { requestOf } from 'dmq-wire/rest/request'
 import * as routes from 'dmq-wire/rest/routes'
 import { checked } from './checks.ts'
-import { invalid, QueueError } from './errors.ts'
+import { QueueError } from './errors.ts'
 import { askAboutJobs, askQueue, type NamedQueue } from './job-info.ts'
 import { checkHeaders, lineOf, listed } from './job-lines.ts'
 import { contentOfValue } from './job-value.ts'
 import { Sender } from './sender.ts'
 import type { Published, PublishOptions, ReplayOptions, ReplayPlace } from './types.ts'
 
-/** `orderedBy`: the `keyBy` of a queue with order by key. */
-type Target = { readonly topic: string; readonly orderedBy?: string | undefined }
-
 /** Writes the events of one queue, in the order of the calls. */
 export class Publisher {
   readonly #queue: NamedQueue
-  readonly #named: string | undefined
-  #target: Promise<Target> | undefined
+  #topic: Promise<string> | undefined
 
   constructor(queue: NamedQueue, topic: string | undefined) {
     this.#queue = queue
-    this.#named = topic
+    this.#topic = topic === undefined ? undefined : Promise.resolve(topic)
   }
 
   async publish(value: unknown, options: PublishOptions): Promise<Published> {
@@ -38,12 +34,8 @@ export class Publisher {
       value: value === null ? null : contentOfValue(value, codec),
       headers: listed(headers),
     })
-    this.#target ??= this.#askForTarget()
-    const { topic, orderedBy } = await this.#target
-    if (key == null && orderedBy !== undefined)
-      throw invalid(
-        `the event has no key, so it would go to any partition, and ${this.#queue.name} could not keep it in the order of its ${orderedBy}. Give it a key that is the same for each ${orderedBy}`,
-      )
+    this.#topic ??= this.#askForTopic()
+    const topic = await this.#topic
     if (topic === queueLogNameOf(this.#queue.name))
       throw new QueueError(
         'INVALID_REQUEST',
@@ -64,15 +56,13 @@ export class Publisher {
   }
 
   /** A producer may have no permission on the queue. Most topics have the name of their queue. */
-  async #askForTarget(): Promise<Target> {
-    const usual = this.#named ?? this.#queue.name
+  async #askForTopic(): Promise<string> {
+    const { name } = this.#queue
     try {
-      const { topics, settings } = await askQueue(this.#queue, routes.describeQueueAtStorage, {})
-      const orderedBy = settings?.order === 'key' ? settings.keyBy : undefined
-      return { topic: this.#named ?? topics[0] ?? usual, orderedBy }
+      return (await askQueue(this.#queue, routes.describeQueueAtStorage, {})).topics[0] ?? name
     } catch (error) {
-      if (error instanceof QueueError && error.code === 'GROUP_AUTHORIZATION_FAILED') return { topic: usual }
-      this.#target = undefined
+      if (error instanceof QueueError && error.code === 'GROUP_AUTHORIZATION_FAILED') return name
+      this.#topic = undefined
       throw error
     }
   }

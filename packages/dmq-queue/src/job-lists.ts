@@ -1,4 +1,5 @@
 import { commandLine } from 'dmq-wire/base/command-line'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { keyInRequest } from 'dmq-wire/rest/key-in-request'
 import * as routes from 'dmq-wire/rest/routes'
 import { checked } from './checks.ts'
@@ -61,6 +62,11 @@ export class JobLists<Value> {
     let isComplete = true
     do {
       const found = await this.#ask({ ...filter, after: next, limit: filter.limit - jobs.length })
+      if (found.hiddenStates !== undefined)
+        throw new QueueError(
+          'TOPIC_AUTHORIZATION_FAILED',
+          `this user may not list the jobs of ${this.#queue.name} that are ${found.hiddenStates.join(' or ')}. That needs DESCRIBE on the topic ${queueLogNameOf(this.#queue.name)}, which --watch and --manage give`,
+        )
       jobs.push(...found.jobs.map(job => infoOf<Value>(job, this.#queue.codec)))
       next = found.next
       isComplete &&= found.isComplete

@@ -9,7 +9,7 @@ import { inParallel } from '../../shared/base/in-parallel.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { isGroupTiming } from '../../shared/metadata/group-timing.ts'
-import { FROM, OF_BULLMQ } from '../../shared/metadata/share-config.ts'
+import { DIRECT, FROM, OF_BULLMQ } from '../../shared/metadata/share-config.ts'
 import { isTiered } from '../../shared/metadata/tier-config.ts'
 import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { replicasMax } from '../../shared/metadata/topic-defaults.ts'
@@ -271,8 +271,13 @@ export class ClusterTarget implements Target {
     { groupId, config, partitions }: CopiedShareGroup,
     followsRename = false,
   ): Promise<ShareGroupSet> {
-    const { outcome, readsOthers } = await this.#setShares(groupId, [])
+    const { outcome, readsOthers, isLiveQueue } = await this.#setShares(groupId, [])
     if (outcome !== 'set') return { outcome, notes: outcome === 'unsupported' ? [NO_SHARE_GROUPS] : [] }
+    if (isLiveQueue)
+      return {
+        outcome: 'leftAlone',
+        notes: ['it is left alone: the target runs a queue of that name. --rename gives the copy another'],
+      }
     if (followsRename && readsOthers)
       return {
         outcome: 'leftAlone',
@@ -281,6 +286,9 @@ export class ClusterTarget implements Target {
         ],
       }
     const notes = config === null ? [] : await this.#setGroupConfig(groupId, config, readsOthers === true)
+    // Lists and backups find a queue by its group, which has no state if the queue has no topic.
+    if (partitions.length === 0 && config?.[DIRECT] === 'true')
+      return { outcome: (await this.#setShares(groupId, [], true)).outcome, notes }
     for (const some of inRequests(partitions)) {
       const { outcome } = await this.#setShares(groupId, some)
       if (outcome !== 'set') return { outcome, notes }
@@ -292,7 +300,8 @@ export class ClusterTarget implements Target {
   async #setShares(
     groupId: string,
     partitions: CopiedShare[],
-  ): Promise<Pick<ShareGroupSet, 'outcome'> & Pick<CopiedSharesAnswer, 'readsOthers'>> {
+    creates = false,
+  ): Promise<Pick<ShareGroupSet, 'outcome'> & Omit<CopiedSharesAnswer, 'outcome'>> {
     const known = this.#coordinators.get(groupId)
     if (known === undefined) await this.#lookAtBrokers()
     this.#coordinators.delete(groupId)
@@ -300,7 +309,7 @@ export class ClusterTarget implements Target {
     for (const node of new Set([...(known === undefined ? [] : [known]), ...this.#brokers.values()]))
       try {
         const { outcome, ...more } = await this.#call(node, routes.copyShares, {
-          body: { groupId, partitions },
+          body: { groupId, partitions, ...(creates && { creates }) },
         })
         if (outcome === 'notHere') continue
         this.#coordinators.set(groupId, node)

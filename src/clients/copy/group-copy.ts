@@ -1,6 +1,6 @@
 import { messageOf } from 'dmq-wire/base/errors'
 import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
-import { queueOfRedrive } from '../../shared/metadata/share-config.ts'
+import { DIRECT, queueOfRedrive } from '../../shared/metadata/share-config.ts'
 import type { CopiedGroup } from '../../shared/protocol/rest/copy-schemas.ts'
 import { GroupsIncomplete, type GroupsLeft, type Source, type SourceGroup, type Target } from './ends.ts'
 import { type CopyOptions, matches } from './options.ts'
@@ -49,8 +49,24 @@ export class GroupCopy {
     )
   }
 
-  /** The consumers of a misspelt group would read everything again, or skip it, and nothing can be added to a topic that is open. */
   get faults(): string[] {
+    return [...this.#missingGroups, ...this.#missingLogs]
+  }
+
+  /** Without its log a queue has no jobs, and runs its events again. */
+  get #missingLogs(): string[] {
+    return this.copied
+      .filter(({ shares }) => this.#parts.source.isCluster && shares?.config?.[DIRECT] === 'true')
+      .map(({ groupId }) => queueLogNameOf(groupId))
+      .filter(log => this.#parts.planner.topic(log) === undefined)
+      .map(
+        log =>
+          `${log}: it has the jobs of a queue, and the source does not show it. Its user needs READ and DESCRIBE_CONFIGS on it`,
+      )
+  }
+
+  /** The consumers of a misspelt group would read everything again, or skip it, and nothing can be added to a topic that is open. */
+  get #missingGroups(): string[] {
     return (this.#isComplete ? (this.#parts.options.groups ?? []) : [])
       .filter(pattern => !this.copied.some(({ groupId }) => matches([pattern], groupId)))
       .map(

@@ -57,6 +57,11 @@ export function lineageOf({ id, config }: Topic): string {
   return config[LINEAGE] || id
 }
 
+/** `origin`: the ids of a cluster and a topic, as a copy has them in its config. */
+export function topicIdInOrigin(origin: string): string {
+  return origin.slice(origin.lastIndexOf('/') + 1)
+}
+
 /** Returns by partition the offset up to which a restored topic has the records of its lineage. */
 export function restoredEndsOf({ config }: Topic): number[] {
   return config[COPY_ENDS] ? config[COPY_ENDS].split(',').map(Number) : []

@@ -4,6 +4,7 @@ import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../shared/protocol/kafka/partitioner.ts'
 import type { KeyAndValue } from '../../shared/protocol/kafka/records.ts'
+import { placingKeyIn } from '../../shared/where/field-key.ts'
 import type { Broker } from '../broker/broker.ts'
 import { afterRefusal, batchesOf } from '../jobs/log/batch-rules.ts'
 import { type Delivered, NO_VALUE, parseRepeatName, withState } from '../jobs/log/own-records.ts'
@@ -141,9 +142,11 @@ export class Rounds {
 
   #deliverAll(target: Topic, jobs: readonly ReadyJob[]): Promise<Fault>[] {
     const anyPartition = this.#parts.writer.nextPartitionOf(target, this.#queueLog.pending)
-    const byPartition = Map.groupBy(jobs, ({ record: { key } }) =>
-      key === null ? anyPartition : partitionOfKey(key, target.rows.length),
-    )
+    const placingKey = placingKeyIn(this.#parts.broker.clusterView.image, target.name)
+    const byPartition = Map.groupBy(jobs, ({ record }) => {
+      const key = placingKey(record)
+      return key === null ? anyPartition : partitionOfKey(key, target.rows.length)
+    })
     return Array.from(byPartition, ([partition, some]) => this.#deliverTo(target, partition, some))
   }
 

@@ -5,6 +5,7 @@ import { isUniqueProducerId } from '../../shared/metadata/producer-id-ranges.ts'
 import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
 import { errorNameOf } from '../../shared/protocol/kafka/error-codes.ts'
 import type { Audit } from '../../shared/security/audit.ts'
+import { placingKeyIn } from '../../shared/where/field-key.ts'
 import type { LeaderClient } from '../kafka-api/leader-client.ts'
 import { type BatchFault, limitsAt } from '../kafka-api/records/batch-faults.ts'
 import { jobJudgeOf } from '../kafka-api/records/scheduled-jobs.ts'
@@ -125,6 +126,7 @@ export class TopicWriter {
       batchBytes,
       turn,
       isRepeatable,
+      placingKey: placingKeyIn(clusterView.image, name),
       jobJudge: jobJudgeOf(clusterView.image, topic, clusterView.brokerId),
       limits: limitsAt(limits, produce.versions.max, expiryClock.epoch(), false),
     }

@@ -4,6 +4,7 @@ import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
 import { partitionOfKey } from '../../shared/protocol/kafka/partitioner.ts'
 import { BATCH_HEADER_BYTES } from '../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, contentBytes, type NewRecord } from '../../shared/protocol/kafka/records.ts'
+import type { PlacingKey } from '../../shared/where/field-key.ts'
 import type { BatchFault, BatchLimits } from '../kafka-api/records/batch-faults.ts'
 import { ownBatchFault } from '../kafka-api/records/record-faults.ts'
 import type { JobJudge } from '../kafka-api/records/scheduled-jobs.ts'
@@ -16,6 +17,7 @@ const RECORD_OVERHEAD = 36
 const TIME_SPAN_MAX = 2 ** 51
 
 export type WriteRules = {
+  readonly placingKey: PlacingKey
   readonly partitions: number
   readonly batchBytes: number
   readonly limits: BatchLimits
@@ -73,7 +75,7 @@ export function planWrite(body: Buffer, rules: WriteRules): WritePlan {
 /** Returns the record of a line with its partition, or why it is refused. Null: the line is blank. */
 function place(
   bytes: Buffer,
-  { partitions, turn, limits, jobJudge }: WriteRules,
+  { partitions, turn, limits, jobJudge, placingKey }: WriteRules,
 ): { partition: number; record: NewRecord } | BatchFault | null {
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_REQUEST, message })
   const line = parseRecordLine(bytes)
@@ -81,7 +83,8 @@ function place(
   if (line.value === null) return null
 
   const record = recordOf(line.value, partitions)
-  const { key, partition = key === null ? turn % partitions : partitionOfKey(key, partitions) } = record
+  const key = placingKey(record)
+  const { partition = key === null ? turn % partitions : partitionOfKey(key, partitions) } = record
   if (partition >= partitions)
     return invalid(`there is no partition ${partition}: the topic has ${partitions}, from 0 on`)
   const due = jobJudge?.(record, limits.now) ?? null

@@ -141,7 +141,8 @@ export class Steps {
       return this.#waitFor({ type: 'wait', name, signal, delayMs: durationOf('timeout', timeout) })
     // A wait is stored with an end. A handler that has given none would take that for the signal.
     for (let year = 1; ; year++) {
-      const own = year === 1 ? name : `${name}, year ${year}`
+      const own =
+        year === 1 ? name : `year ${year} of ${name}`.slice(0, DURABLE_LIMITS.nameLength).toWellFormed()
       const value = this.#waitFor({ type: 'wait', name: own, signal, delayMs: DELAY_MS_MAX })
       if (value !== undefined) return value
     }

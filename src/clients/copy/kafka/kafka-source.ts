@@ -1,7 +1,8 @@
 import { messageOf } from 'dmq-wire/base/errors'
 import type { Loan } from '../../../shared/base/memory-pool.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
-import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import { topicIdInOrigin } from '../../../shared/metadata/subscriptions.ts'
+import { COPY_OF, LINEAGE } from '../../../shared/metadata/topic-config.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { fetch, type fetched, plainFetch, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../../shared/protocol/kafka/apis/list-offsets.ts'
@@ -204,7 +205,13 @@ export class KafkaSource implements Source {
         (least, { timestamp }) => (timestamp < 0 ? least : Math.min(least ?? timestamp, timestamp)),
         null as number | null,
       )
-    return { config: Object.fromEntries(copied.map(one => [one.name, one.value!])), oldest, bytes: 0 }
+    // The cursors in the logs of a standby's queues name the topics of its own source.
+    const original = configs.find(({ name }) => name === COPY_OF)?.value
+    const config = {
+      ...(original && { [LINEAGE]: topicIdInOrigin(original) }),
+      ...Object.fromEntries(copied.map(one => [one.name, one.value!])),
+    }
+    return { config, oldest, bytes: 0 }
   }
 
   groups(): Promise<SourceGroup[]> {

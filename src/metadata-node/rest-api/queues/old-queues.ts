@@ -8,7 +8,7 @@ import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import { USER } from 'dmq-wire/security/caller'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
-import { QUEUES_SUBSCRIBE, supports, whyBelowFloor } from '../../../shared/metadata/features.ts'
+import { QUEUES_SUBSCRIBE, SERVED_FROM, supports, whyBelowFloor } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import {
   awaitsMigration,
@@ -119,6 +119,11 @@ export async function previewOldQueues(
   const all: OldQueue[] = []
   await inParallel(names, AT_ONCE, async name => {
     const facts = isServed ? await shareGroupFactsOf(context, name).catch(nullIfRefused) : null
+    if (shareGroups.includes(name) && facts === null)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `it is not known whether ${name} has jobs that a share group would never run. ${isServed ? 'Try again when its topics have leaders' : `First run: dmq features upgrade --to ${SERVED_FROM}`}`,
+      )
     if (shareGroups.includes(name) && facts?.hasOwnJobs)
       throw new DmqError(
         'INVALID_REQUEST',

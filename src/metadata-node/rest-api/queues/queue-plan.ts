@@ -130,8 +130,8 @@ export function planQueue(
       `${DEAD_LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,
     )
 
-  checkSize(topic, body, 'partitions', known?.rows.length)
-  checkSize(topic, body, 'replicationFactor', known?.replicationFactor)
+  checkSize(topic, body, 'partitions', known?.rows.length, isFresh)
+  checkSize(topic, body, 'replicationFactor', known?.replicationFactor, isFresh)
   const defaults = topicDefaults(image)
   // With one partition, BullMQ's jobs begin in their order.
   const usualPartitions = body.isBullmq ? 1 : defaults.numPartitions
@@ -297,10 +297,11 @@ function checkSize(
   topic: string,
   body: CreateQueueBody,
   field: 'partitions' | 'replicationFactor',
-  has?: number,
+  has: number | undefined,
+  isFresh: boolean,
 ): void {
   const given = body[field]
-  if (has !== undefined && given !== undefined && given > has)
+  if (has !== undefined && given !== undefined && (isFresh ? given !== has : given > has))
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
       `topic ${topic} exists, and its ${field === 'partitions' ? 'number of partitions' : 'replication factor'} is ${has}, not ${given}. Leave that out, or change the topic first`,

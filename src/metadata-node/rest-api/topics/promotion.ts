@@ -3,7 +3,7 @@ import { requestOf } from 'dmq-wire/rest/request'
 import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { queueLogNameOf } from '../../../shared/metadata/schedule-topic.ts'
-import { subscriptionsTo } from '../../../shared/metadata/subscriptions.ts'
+import { subscriptionsTo, topicIdInOrigin } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_ENDS, COPY_OF, LINEAGE, QUEUE_TOPIC } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { askLeaders, askStorage } from '../../node/storage-requests.ts'
@@ -33,7 +33,7 @@ export async function configsAtPromotion(
       `not all partitions of ${name} tell where they end, which its queues need; try again`,
     )
   return {
-    [LINEAGE]: topic.config[LINEAGE] || origin.slice(origin.lastIndexOf('/') + 1),
+    [LINEAGE]: topic.config[LINEAGE] || topicIdInOrigin(origin),
     [COPY_ENDS]: positions.map(({ end }) => end).join(),
   }
 }

@@ -84,7 +84,11 @@ export const dropOldDelayed = {
 
 /** Asks where a job of an older release may be that has no status. */
 export const locateOldJob = {
-  ...toSchedule('old-job-locate', { id: Type.String() }, Type.Enum(['delayed', 'unread', 'nowhere'])),
+  ...toSchedule(
+    'old-job-locate',
+    { id: Type.Optional(Type.String()) },
+    Type.Enum(['delayed', 'unread', 'nowhere']),
+  ),
   since,
 }
 

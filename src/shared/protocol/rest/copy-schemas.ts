@@ -141,12 +141,16 @@ export const CopiedSharesBody = Type.Object({
     maxItems: 1_000,
     description: 'empty: it only asks for the outcome',
   }),
+  creates: Type.Optional(Type.Boolean({ description: 'true: the group is created also without partitions' })),
 })
 export const CopiedSharesAnswer = Type.Object({
   outcome: Type.Enum(['set', 'withMembers', 'notHere', 'unsupported'], {
     description:
       'withMembers: left alone. notHere: ask another node, or again. unsupported: metadata.version is too low',
   }),
+  isLiveQueue: Type.Optional(
+    Type.Boolean({ description: 'it is a queue whose log is no copy. Nothing is changed' }),
+  ),
   readsOthers: Type.Optional(
     Type.Boolean({ description: 'the group has begun in topics that are not copies' }),
   ),

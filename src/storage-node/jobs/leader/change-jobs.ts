@@ -16,9 +16,9 @@ import type { ChangeRequest } from '../store/changes/requests.ts'
 import { applyRequest, mayJoin } from '../store/changes/requests.ts'
 import { ALONE, type Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
-import { withKeysBy } from '../subscription/event-job.ts'
 import type { TakeRequest } from '../workers/assigner.ts'
 import type { JobLeader } from './job-leader.ts'
+import { changesWithKeys } from './missing-keys.ts'
 
 type Asked = Omit<RequestIn<typeof messages.changeTracked>, 'topicId'>
 
@@ -30,8 +30,8 @@ export async function changeJobs(
   { body: given, call = '', omitsHeaders = false, faults, reach, by }: Asked,
 ): Promise<Changed> {
   const { store, flows, dispatch } = leader
-  const changes = withKeysBy(store.rules.subscription?.keyBy ?? '', given.changes)
-  const body = changes === given.changes ? given : { ...given, changes }
+  const changes = changesWithKeys(store.broker.clusterView.image, store.queue, given.changes)
+  const body = { ...given, changes }
   const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
   if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(leader, changes))
   const raising = changes.some(({ add }) => add?.key != null) && dispatch.barriers.raise()

@@ -29,6 +29,7 @@ import { keepUp, upkeepMsOf } from '../store/upkeep.ts'
 import type { DispatchParts } from '../workers/dispatch.ts'
 import { Dispatch } from '../workers/dispatch.ts'
 import { Invariants } from './invariants.ts'
+import { runsWithKeys } from './missing-keys.ts'
 import { PresentClients } from './presence.ts'
 
 export type JobLeaderParts = {
@@ -100,7 +101,8 @@ export class JobLeader implements RunTaker {
 
   readonly #times = (): JobTimes => this.#parts.times.of(this.store.queue)
 
-  add(runs: readonly DueRun[]): Promise<string | null> {
+  add(due: readonly DueRun[]): Promise<string | null> {
+    const runs = runsWithKeys(this.store.broker.clusterView.image, this.store.queue, due)
     const adding = async (): Promise<string | null> => {
       await this.freeCapacity(runs.length)
       if (runs.some(({ record }) => record.key !== null)) await this.dispatch.barriers.raise()

@@ -58,13 +58,14 @@ export async function dropOldDelayed(
   return { count, next: null }
 }
 
-/** For an id that no job has. */
-export function locateOldJob(
-  { queueLog }: Store,
+/** For a job that is not found. `id` undefined: it was named in another way. */
+export async function locateOldJob(
+  store: Store,
   cursor: Cursor | null,
-  id: string,
-): 'delayed' | 'unread' | 'nowhere' {
-  if (queueLog.jobs.get(idHash(Buffer.from(id))) !== undefined) return 'delayed'
+  id: string | undefined,
+): Promise<'delayed' | 'unread' | 'nowhere'> {
+  if (id !== undefined && (store.queueLog.jobs.get(idHash(id)) || (await delayedRecordError(store, id))))
+    return 'delayed'
   return cursor !== null && isBefore(cursor, cursor.takeOver?.ends) ? 'unread' : 'nowhere'
 }
 

@@ -4,6 +4,7 @@ import type { OutboxCounts } from 'dmq-wire/rest/queue-view-schemas'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { placingKeyIn } from '../../../shared/where/field-key.ts'
 import { type TargetParts, TargetWriter } from '../../delayed-records/target-writer.ts'
 import type { BackgroundTask } from '../log/background-task.ts'
 import { batchesOf, type Outcome } from '../log/batch-rules.ts'
@@ -128,9 +129,11 @@ class TopicOutbox {
     const store = this.#store
     const writer = this.#writer
     const anyPartition = writer.nextPartitionOf(target, new Set())
-    const byPartition = Map.groupBy(await this.#nextEvents(), ({ record: { key } }) =>
-      key === null ? anyPartition : partitionOfKey(key, target.rows.length),
-    )
+    const placingKey = placingKeyIn(store.broker.clusterView.image, target.name)
+    const byPartition = Map.groupBy(await this.#nextEvents(), ({ record }) => {
+      const key = placingKey(record)
+      return key === null ? anyPartition : partitionOfKey(key, target.rows.length)
+    })
     const bytesMax = Math.min(ROUND.batchBytes, writer.bytesMaxOf(target))
     const named: (Omit<Batch, 'sequences'> & { readonly events: Event[] })[] = []
     const reasons: string[] = []

@@ -18,6 +18,7 @@ import type { Event } from './topics.ts'
 
 /** `turn`: the sequence number that a barrier has kept for it. */
 export type Placing = {
+  readonly id: string
   readonly runId: string
   readonly turn: number | undefined
   readonly isReplay: boolean
@@ -28,10 +29,10 @@ export function addEvent(
   transaction: Transaction,
   event: Event,
   job: EventJob,
-  { runId, turn = 0, isReplay, past }: Placing,
+  { id: usualId, runId, turn = 0, isReplay, past }: Placing,
 ): void {
   const { now } = transaction
-  const id = past?.facts.id ?? freeIdOf(transaction, job, runId)
+  const id = past?.facts.id ?? freeIdOf(transaction, job, usualId)
   const addedAt = event.timestamp < 0 ? now : event.timestamp
   const origin = `@${event.partition}-${event.offset}`
   const status: Status = {
@@ -55,7 +56,7 @@ export function addEvent(
 }
 
 /** The id of a delayed record names its job, unless another has it. Any producer may have copied that header. */
-function freeIdOf(transaction: Transaction, { headers }: EventJob, runId: string): string {
+function freeIdOf(transaction: Transaction, { headers }: EventJob, usualId: string): string {
   const given = headerText(headers, SCHEDULE_HEADERS.id)
   if (
     given !== undefined &&
@@ -64,8 +65,8 @@ function freeIdOf(transaction: Transaction, { headers }: EventJob, runId: string
     transaction.status(given) === undefined
   )
     return given
-  let id = runId
-  while (transaction.status(id) !== undefined) id = `${runId}~${transaction.count('lastTurn')}`
+  let id = usualId
+  while (transaction.status(id) !== undefined) id = `${usualId}~${transaction.count('lastTurn')}`
   return id
 }
 
@@ -83,9 +84,9 @@ export function isMatchOf(
   test: JobTest,
   { partition, offset }: Event,
   job: EventJob,
-  runId: string,
+  usualId: string,
 ): boolean {
-  const id = headerText(job.headers, SCHEDULE_HEADERS.id) ?? runId
+  const id = headerText(job.headers, SCHEDULE_HEADERS.id) ?? usualId
   const name = headerText(job.headers, NAME_HEADER)
   return test(
     searchedIn({ id, name, position: { partition, offset }, isDecoded: job.isDecoded }, dataOfRecord(job)),

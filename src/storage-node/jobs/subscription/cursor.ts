@@ -48,6 +48,8 @@ export type Cursor = {
   readonly reusedBefore: Offsets
   readonly generation: number
   readonly restores?: readonly Restore[] | undefined
+  /** Set by {@link withNewRunIds}. */
+  readonly firstGeneration?: number | undefined
   /** Of all replays and steps back. It follows the time, so that a log which was restored gives none out again. */
   readonly lastGeneration: number
   /** The ends of the topic at each time when it got more partitions. Keys have moved then, so nothing behind a gate is read before all in front of it. */
@@ -112,7 +114,12 @@ export function started(
 /** For a queue with the name of a deleted one. Its log is gone, so any offset may have had a job, for another event. */
 export function withNewRunIds(cursor: Cursor, now: number): Cursor {
   const generation = nextGeneration(cursor, now)
-  return { ...cursor, restores: [{ ends: [], generation }], lastGeneration: generation }
+  return {
+    ...cursor,
+    restores: [{ ends: [], generation }],
+    lastGeneration: generation,
+    firstGeneration: generation,
+  }
 }
 
 /** For a topic with another id: a restored one has the same offsets under other epochs, up to `restoredEnds`. Any other is read from its start. */
@@ -364,6 +371,13 @@ export function runIdAt(
   const ofRestore = cursor.restores?.findLast(({ ends }) => offset >= (ends[partition] ?? 0))?.generation ?? 0
   const generation = replay ?? Math.max(ofCut, ofRestore)
   return `${partition}-${offset}${generation === 0 ? '' : `@${generation.toString(36)}`}`
+}
+
+/** Returns the id of an event's job. A queue that was made again has none of its predecessor's jobs, so there the position is free, and callers can tell it. */
+export function idAt(cursor: Cursor, lane: Lane, offset: number): string {
+  const position = `${lane.partition}-${offset}`
+  const runId = runIdAt(cursor, lane, offset)
+  return runId === `${position}@${cursor.firstGeneration?.toString(36)}` ? position : runId
 }
 
 /** True if the cursor has yet to reach some of these offsets. */

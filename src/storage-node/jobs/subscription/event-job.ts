@@ -1,16 +1,15 @@
 // What a queue makes of an event, by its `where` and its `keyBy`. No event is dropped because it cannot be understood.
 
 import { DmqError } from 'dmq-wire/base/errors'
-import type { Change } from 'dmq-wire/rest/job-change-schemas'
-import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
 import { STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { RecentMap } from '../../../shared/base/recent-map.ts'
 import type { SubscriptionRules } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
 import type { Path } from '../../../shared/schemas/quantities.ts'
-import { isNumber, parsedJson } from '../../../shared/where/comparison.ts'
-import { fieldAt, jsonMatcherOf, type MatchesJson, pathIn, pathsIn } from '../../../shared/where/where.ts'
+import { parsedJson } from '../../../shared/where/comparison.ts'
+import { keyAt, keyOfValue } from '../../../shared/where/field-key.ts'
+import { jsonMatcherOf, type MatchesJson, pathIn, pathsIn } from '../../../shared/where/where.ts'
 import { NO_KEY } from '../rules/keys/lane.ts'
 import type { Status } from '../rules/status.ts'
 import { keyHashOfBytes } from '../store/changes/steps.ts'
@@ -110,7 +109,7 @@ export function jobOf(event: Event, decoded: DecodedValue, { matches, keyBy }: S
     if (error instanceof DmqError) return undecoded(error.message)
     throw error
   }
-  const job = { key: keyBy === null || value === null ? ownKey : keyIn(fieldAt(json, keyBy)), value, headers }
+  const job = { key: keyBy === null || value === null ? ownKey : keyAt(json, keyBy), value, headers }
   return tooLarge(job) === null
     ? { ...job, ...(decoded !== null && { isDecoded: true }) }
     : undecoded(tooLarge(job)!)
@@ -122,30 +121,9 @@ export function keyedBy(keyBy: string, event: Event, job: EventJob): EventJob {
   return { ...job, key: path === null || event.value === null ? event.key : keyOfValue(job.value, path) }
 }
 
-/** Gives each job that is sent without a key the one that an event with its value would have. */
-export function withKeysBy(keyBy: string, changes: Change[]): Change[] {
-  const path = keyBy === '' ? null : pathIn(keyBy)
-  if (path === null) return changes
-  return changes.map(change => {
-    const { add } = change
-    if (add === undefined || add.key != null || add.past !== undefined) return change
-    return { ...change, add: { ...add, key: contentOf(keyOfValue(bytesOf(add.value), path)) } }
-  })
-}
-
-function keyOfValue(value: Buffer | null, path: Path): Buffer | null {
-  return value === null ? null : keyIn(fieldAt(parsedJson(value.toString()), path))
-}
-
 function tooLarge(job: Pick<Event, 'key' | 'value' | 'headers'>): string | null {
   const bytes = contentBytes(job)
   return bytes <= STATUS_LIMITS.jobBytes
     ? null
     : `its event has ${bytes} bytes, and a job may have ${STATUS_LIMITS.jobBytes}. Read it with a consumer of the topic`
-}
-
-/** A job whose field is missing or null has no key. */
-function keyIn(field: unknown): Buffer | null {
-  if (field == null) return null
-  return Buffer.from(typeof field === 'string' || isNumber(field) ? String(field) : JSON.stringify(field))
 }

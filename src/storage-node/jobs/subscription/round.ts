@@ -11,6 +11,7 @@ import type { OpenTransaction, Transaction } from '../store/transaction.ts'
 import { addEvent, isMatchOf, type Placing } from './add-event.ts'
 import {
   type Cursor,
+  idAt,
   isOutside,
   isPurgeOf,
   moved,
@@ -123,7 +124,15 @@ function takeEvent(
 
   const storing = storeJob(transaction, event, job, own => {
     const past = standing && takeOverRecord(own, event, standing === 'unmet' ? undefined : standing, turn)
-    return past === null ? null : { runId: runIdAt(cursor, origin, event.offset), turn, isReplay, past }
+    return past === null
+      ? null
+      : {
+          id: idAt(cursor, origin, event.offset),
+          runId: runIdAt(cursor, origin, event.offset),
+          turn,
+          isReplay,
+          past,
+        }
   })
   return after(storing, (fits): Result => (fits ? 'taken' : 'noRoomInBatch'))
 }
@@ -136,7 +145,7 @@ export function isPurged(cursor: Cursor, origin: Origin, event: Event, job: Even
     // A parked event keeps the key under which it is shown.
     const own =
       keyBy === origin.keyBy || wasParkedAt(purge, origin, event.offset) ? job : keyedBy(keyBy, event, job)
-    return isMatchOf(testOf(filter), event, own, runIdAt(cursor, origin, event.offset))
+    return isMatchOf(testOf(filter), event, own, idAt(cursor, origin, event.offset))
   })
 }
 

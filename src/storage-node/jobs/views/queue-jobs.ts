@@ -10,7 +10,7 @@ import type { JobStatus } from 'dmq-wire/rest/status-schemas'
 import { whyNoQueue } from '../../../shared/metadata/old-queues.ts'
 import type { ShareRules } from '../../../shared/metadata/share-config.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
-import { hasSubscription, isSwitched, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
+import { hasSubscription, startIn, topicOfQueue } from '../../../shared/metadata/subscriptions.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { ListedStatus } from '../../../shared/protocol/peers/listed-status.ts'
 import { requireServing } from '../../node/serving.ts'
@@ -53,9 +53,9 @@ export class QueueJobs {
     return shareRulesOf(this.access.node.image.cluster, this.name)
   }
 
-  /** True: it has been a share group, whose jobs were records of its topic. */
+  /** True: it has been a share group or a queue of an older release, where jobs could be records of its topic. */
   get hasHadRecords(): boolean {
-    return isSwitched(this.rules.subscription!.from)
+    return startIn(this.rules.subscription!.from) === 'shareGroup'
   }
 
   /** The topic whose permissions guard its jobs. It may be deleted. */
@@ -148,7 +148,7 @@ export class QueueJobs {
         : id === undefined
           ? `at ${partition}:${offset}`
           : `with the id ${JSON.stringify(id.slice(0, 200))}`
-    if (all.length === 0 && id !== undefined && this.hasHadRecords) await this.#refuseOldJob(id)
+    if (all.length === 0 && this.hasHadRecords) await this.#refuseOldJob(id, name)
     if (all.length === 0) throw new DmqError('UNKNOWN_JOB', `the queue ${this.name} has no job ${name}`)
     const listed = all.map(job => `${JSON.stringify(job.runId)} is ${job.phase}`)
     throw new DmqError(
@@ -159,18 +159,18 @@ export class QueueJobs {
   }
 
   /** A job that an older release has sent may still run without having a status. "There is none" would pass for its removal. */
-  async #refuseOldJob(id: string): Promise<void> {
-    const place = await this.ask('locateOldJob', { id })
-    const job = JSON.stringify(id.slice(0, 200))
+  async #refuseOldJob(id: string | undefined, name: string): Promise<void> {
+    const place = await this.ask('locateOldJob', id === undefined ? {} : { id })
+    const topic = this.topicName
     if (place === 'delayed')
       throw new DmqError(
         'INVALID_REQUEST',
-        `${job} is a delayed record of the topic ${this.name}, and no job yet. Use cancel, or: ${commandLine('topic delayed', [this.name], { '--cancel': id })}`,
+        `the job ${name} is a delayed record of the topic ${topic}, and will run in every queue on that topic. To cancel it for all: ${commandLine('topic delayed', [topic], { '--cancel': id! })}`,
       )
     if (place === 'unread')
       throw new DmqError(
         'SEARCH_INCOMPLETE',
-        `${job} may be among the jobs that an older release has left in the topic of ${this.name}, and that are unread. Try again when its workers have come further, or purge its key`,
+        `the job ${name} may be among those that an older release has left in the topic ${topic}, and that are unread. Try again when the workers of ${this.name} have come further, or purge its key`,
       )
   }
 

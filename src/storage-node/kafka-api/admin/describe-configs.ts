@@ -1,10 +1,12 @@
 import { CLUSTER_CONFIG } from '../../../shared/metadata/cluster-config.ts'
 import { ownConfigOf } from '../../../shared/metadata/config-owners.ts'
 import { purposeOf } from '../../../shared/metadata/config-purposes.ts'
+import { QUEUES_SUBSCRIBE, supports } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUP_CONFIG, GROUP_HEARTBEAT } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
 import { FROM } from '../../../shared/metadata/share-config.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import {
   CONFIG_TYPE,
   type DescribedConfig,
@@ -123,9 +125,14 @@ function groupConfigs({ broker, groups }: KafkaContext, groupId: string): Descri
 }
 
 /** `dmq copy` asks for the configs that its release knows. Without those of its subscription, a restored queue would run its events again. */
-function isOldBackup({ cluster }: Image, name: string, keys: readonly string[]): boolean {
+function isOldBackup(image: Image, name: string, keys: readonly string[]): boolean {
   const isOfCopy = keys.includes('dmq.share.tracked') && keys.includes('share.auto.offset.reset')
-  return isOfCopy && !keys.includes(FROM) && FROM in (ownConfigOf(cluster, { kind: 'group', name }) ?? {})
+  return (
+    isOfCopy &&
+    !keys.includes(FROM) &&
+    supports(image.cluster, QUEUES_SUBSCRIBE) &&
+    hasSubscription(image, name)
+  )
 }
 
 function backupFacts({ broker, security: { mode } }: KafkaContext): DescribedConfig {

@@ -70,8 +70,11 @@ async function described(
       : await subscribedOffsets(context, groupId)
   const own =
     subscribed === null
-      ? topicsOf(context, group, wantsJobs)
+      ? topicsOf(context, group)
       : [{ topicName: subscribed.topic.name, partitions: [...subscribed.topic.rows.keys()] }]
+  // A copy takes a group along with its topics. A queue may have none, or states only in a deleted one.
+  if (wantsJobs && group !== undefined && hasSubscription(context.broker.clusterView.image, groupId))
+    own.push({ topicName: queueLogNameOf(groupId), partitions: [] })
   const ends = version < LAG_FROM || group === undefined ? null : await endsOf(context, groupId, own)
   const wanted = topics ?? own.filter(({ topicName }) => access.sees(onTopic('DESCRIBE', topicName)))
   const answers = wanted.map(({ topicName, partitions }) => {
@@ -122,15 +125,8 @@ function offsetAt(next: number | undefined, end: number | undefined): typeof sha
 }
 
 /** Returns the partitions in which a group has a state, or is about to get one. */
-function topicsOf(
-  { groups: { topics }, broker }: KafkaContext,
-  group: LoadedShareGroup | undefined,
-  isForCopy: boolean,
-): WantedTopic[] {
+function topicsOf({ groups: { topics } }: KafkaContext, group: LoadedShareGroup | undefined): WantedTopic[] {
   if (group === undefined) return []
-  // A copy takes a queue along with a topic, and this one has only its log.
-  if (isForCopy && group.shares.size === 0 && hasSubscription(broker.clusterView.image, group.id))
-    return [{ topicName: queueLogNameOf(group.id), partitions: [0] }]
   const begun = partitionsOf(Array.from(group.shares.values(), ({ key }) => [key.topicId, [key.partition]]))
   const all = group.members.keys().reduce((some, id) => joined(some, group.assignmentOf(id, topics)), begun)
   return [...all].flatMap(([topicId, partitions]) => {

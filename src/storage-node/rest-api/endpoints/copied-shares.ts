@@ -1,6 +1,8 @@
 import { DmqError } from 'dmq-wire/base/errors'
+import { queueLogNameOf } from 'dmq-wire/base/queue-log-name'
 import { onGroup, onTopic } from 'dmq-wire/security/acl'
 import type { Image } from '../../../shared/metadata/image.ts'
+import { hasSubscription } from '../../../shared/metadata/subscriptions.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { CopiedShare, CopiedSharesAnswer } from '../../../shared/protocol/rest/copy-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -13,7 +15,7 @@ import { storageEndpoint } from '../context.ts'
 /** A topic that is being copied delivers nothing. So the state that is replaced here can never be ahead of the source's. */
 export const handleCopyShares = storageEndpoint(
   routes.copyShares,
-  async (context, { body: { groupId, partitions }, caller }): Promise<CopiedSharesAnswer> => {
+  async (context, { body: { groupId, partitions, creates }, caller }): Promise<CopiedSharesAnswer> => {
     const access = context.security.accessOf(caller)
     const topics = Array.from(new Set(partitions.map(({ topic }) => topic)), topic => onTopic('READ', topic))
     const lacking = [onGroup('READ', groupId), ...topics].find(need => !access.may(need))
@@ -35,6 +37,9 @@ export const handleCopyShares = storageEndpoint(
       )
 
     const { image } = context.node
+    const log = hasSubscription(image, groupId) ? image.topic(queueLogNameOf(groupId)) : undefined
+    if (log !== undefined && !log.config[COPY_OF])
+      return { outcome: 'set', readsOthers: true, isLiveQueue: true }
     const resets = partitions.map(share => resetOf(image, share))
     // A range of a few bytes becomes megabytes.
     const jobs = partitions.flatMap(share => share.jobs).reduce((sum, { count }) => sum + count, 0)
@@ -42,7 +47,9 @@ export const handleCopyShares = storageEndpoint(
       throw new DmqError('INVALID_REQUEST', `the request has ${jobs} jobs; the limit is ${UNFINISHED_MAX}`)
     const isLive = (topicId: string): boolean => !image.topicById(topicId)?.config[COPY_OF]
     const readsOthers = group?.shares.values().some(({ key }) => isLive(key.topicId)) === true
-    const error = await (resets.length === 0 ? shard.shares.committed() : shard.shares.reset(groupId, resets))
+    const error = await (resets.length === 0 && !creates
+      ? shard.shares.committed()
+      : shard.shares.reset(groupId, resets))
     return error === null ? { outcome: 'set', readsOthers } : { outcome: 'notHere' }
   },
 )

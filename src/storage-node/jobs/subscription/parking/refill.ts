@@ -3,7 +3,7 @@
 import { needsKeptTurns, refillOf } from '../../rules/keys/parking.ts'
 import { spareRowsOf } from '../../store/capacity.ts'
 import type { OpenTransaction } from '../../store/transaction.ts'
-import { type Cursor, runIdAt } from '../cursor.ts'
+import { type Cursor, idAt, runIdAt } from '../cursor.ts'
 import type { EventJob } from '../event-job.ts'
 import { isPurged, storeJob } from '../round.ts'
 import type { StoredCursor } from '../stored-cursor.ts'
@@ -58,8 +58,9 @@ export async function refill(
   }
 
   async function add({ event, job }: Found, turn?: number): Promise<boolean> {
+    const id = idAt(cursor, target, event.offset)
     const runId = runIdAt(cursor, target, event.offset)
-    return storeJob(transaction, event, job, () => ({ runId, turn, isReplay: target.replay !== null }))
+    return storeJob(transaction, event, job, () => ({ id, runId, turn, isReplay: target.replay !== null }))
   }
 
   /** Resolves with false if the pass has to end before this event. */
@@ -67,7 +68,7 @@ export async function refill(
     const { event, job, keyHash } = one
     if (keyHash === null) {
       // It may be a parked one. As a dead job it is not lost, and says what is wrong.
-      const isKnown = store.rowOf('status', runIdAt(cursor, target, event.offset)) !== undefined
+      const isKnown = store.rowOf('status', idAt(cursor, target, event.offset)) !== undefined
       if (isKnown || isPurged(cursor, target, event, job)) return true
       return transaction.newRows < withSpare && add(one)
     }
