@@ -1,5 +1,5 @@
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { root } from '../harness/program.ts'
 import { output } from './tools.ts'
 
@@ -82,7 +82,11 @@ function copyPrograms(files: string, programs: readonly string[]): void {
 function copyNode(files: string): void {
   const libraries = librariesOf(process.execPath)
   const libc = libraries.find(path => path.endsWith('/libc.so.6'))!
-  for (const path of [...libraries, join(dirname(libc), 'librt.so.1')]) copy(path, join(files, path))
+  for (const path of [...libraries, join(dirname(libc), 'librt.so.1')]) {
+    // The image has no cache of the loader, which tells where this machine has the libraries of another compiler.
+    const place = basename(path).startsWith('ld-') ? path : join(dirname(libc), basename(path))
+    copy(path, join(files, place))
+  }
   copy(process.execPath, join(files, 'usr/local/bin/node'))
   const npm = dirname(dirname(realpathSync(output('sh', ['-c', 'command -v npm']).trim())))
   copy(npm, join(files, 'usr/local/lib/node_modules/npm'))

@@ -314,14 +314,25 @@ describe('the raise to metadata.version 22', () => {
       await createTopic(scene, `${name}.scheduled`, queueLogConfig(name))
     }
     await createTopic(scene, `dlq.${name}`, TAKES_LETTERS)
-    await scene.configure(name, {
-      'errors.deadletterqueue.copy.record.enable': 'true',
-      'errors.deadletterqueue.topic.name': `dlq.${name}`,
-      'share.auto.offset.reset': 'earliest',
-      'share.isolation.level': 'read_committed',
-      'share.release.backoff.mode': 'exponential',
-    })
+    await scene.configure(name, oldConfigOf(name))
   }
+
+  const oldConfigOf = (name: string) => ({
+    'errors.deadletterqueue.copy.record.enable': 'true',
+    'errors.deadletterqueue.topic.name': `dlq.${name}`,
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+    'share.release.backoff.mode': 'exponential',
+  })
+
+  test('keeps no queue a share group while it cannot tell what jobs that has', async () => {
+    await using cluster = await InnerCluster.start(1, {}, { level: 20 })
+    await cluster.write('PATCH', '/configs', { group: 'kept', config: oldConfigOf('kept') })
+    await assert.rejects(
+      cluster.dmq('features', 'upgrade', '--yes', '--share-group', 'kept'),
+      /dmq features upgrade --to 21/,
+    )
+  })
 
   test('lists the queues and needs --yes; until then they rest, and afterwards those without share consumers are queues', async t => {
     await using cluster = await InnerCluster.start(1, {}, { level: 21 })
