@@ -149,6 +149,15 @@ test('a record of a Kafka producer reaches a worker, and one that is no JSON fai
   assert.match(failed.failedReason, /not valid JSON/)
 })
 
+test('drain takes the events that the queue has not read yet too', async () => {
+  const name = newName()
+  await scene.cluster.createQueue(name, { attempts: 100 })
+  await scene.cluster.produce(name, ...Array.from({ length: 2_500 }, () => ({ value: '1' })))
+  await app.queue(name).drain()
+  const { unread, available } = await library(name).counts()
+  assert.deepEqual([unread, available], [0, 0])
+})
+
 test('a new queue is refused beside a Kafka topic of its name', async () => {
   const name = newName()
   await scene.cluster.createTopic(name, { partitions: 2 })

@@ -127,6 +127,7 @@ describe('dmq copy of the queues of a flow', () => {
     const then = connection.queue('then')
     await until('the copy has given up', async () => (await statesOf(then, 'root')) === 'failed,failed')
     assert.match((await then.job('root'))!.reason!, /its flow was sent to upper.*under that name/)
+    await assert.rejects(then.cancelFlow('root'), /renamed copy/)
     assert.deepEqual(await Promise.all(['middle', 'side'].map(async id => (await lower.job(id))?.phase)), [
       'completed',
       'completed',

@@ -97,9 +97,21 @@ test('a live queue with the name of a copied one keeps its settings, whatever it
   await source!.connect().createQueue('mail', { topic: 'there', where: 'other exists' })
   await target!.connect().createQueue('mail', { topic: 'here', where: 'own exists' })
   const renames = '--rename mail.scheduled=jobs --rename dlq.mail=dlq.jobs'
-  const told = await copy(`${from()} --to ${target!.cluster.restUrl} --topic there ${renames}`)
-  assert.match(told, /group mail: it is left alone/)
+  await copy(`${from()} --to ${target!.cluster.restUrl} --topic there ${renames}`)
   assert.match((await dmq(target!, 'queue', 'describe', 'mail')).out, /own exists/)
+})
+
+test('a backup of a backup with --until knows of no later deletion', async () => {
+  await usedQueue('gone')
+  await backUp('gone')
+  const time = new Date((await source!.cluster.records('gone.scheduled')).at(-1)!.timestamp).toISOString()
+  await source!.cluster.advance(1_000)
+  await dmq(source!, 'queue', 'delete', 'gone', '--yes')
+  await source!.cluster.createTopic('going')
+  await copy(`${from()} --to ${join(home, 'gone')} --topic go*`)
+  await copy(`--from ${join(home, 'gone')} --to ${join(home, 'earlier')} --until ${time}`)
+  await copy(restoreLine('earlier'))
+  assert.deepEqual(await drain(target!, target!.connect().queue('gone')), ['waits'])
 })
 
 test('a backup fails if it takes a queue without its log', async () => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { Reject } from '../../packages/dmq-queue/src/index.ts'
+import { Reject, Retry, WaitFor } from '../../packages/dmq-queue/src/index.ts'
 import type { QueueOptions } from '../../src/testing/index.ts'
 import { until } from '../harness/until.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
@@ -41,8 +41,8 @@ describe('workBatch', () => {
     assert.deepEqual(batches[2], [1])
   })
 
-  test('a step whose result cannot be stored kills only its own job', async () => {
-    const queue = await newQueue({ backoff: 'off' })
+  test('a step whose result cannot be stored kills only its own job, and costs the others no attempt', async () => {
+    const queue = await newQueue({ attempts: 1 })
     await queue.sendMany(jobsOf(3))
     queue.workBatch(
       async jobs => {
@@ -54,6 +54,24 @@ describe('workBatch', () => {
     await scene.cluster.drained(queue.name, PATIENTLY)
     const phases = await Promise.all(['0', '1', '2'].map(async id => (await queue.job(id))!.phase))
     assert.deepEqual(phases, ['completed', 'dead', 'completed'])
+  })
+
+  test("one job's Retry resets no steps of the others, and a WaitFor for all is refused", async () => {
+    const queue = await newQueue({ backoff: 'off', attempts: 2 })
+    await queue.sendMany(jobsOf(2))
+    const charged: number[] = []
+    queue.workBatch(
+      async jobs => {
+        for (const job of jobs) await job.step('charge', () => charged.push(job.value))
+        for (const job of jobs.filter(({ value, attempt }) => value === 1 && attempt === 1))
+          await job.step('check', () => Promise.reject(new Retry('anew', { resetsSteps: true })))
+        throw new WaitFor([{ id: 'child', value: 9 }])
+      },
+      { size: 2, wait: 20, ...QUIETLY },
+    )
+    await scene.cluster.drained(queue.name, PATIENTLY)
+    assert.deepEqual(charged, [0, 1, 1])
+    assert.match((await queue.job('0'))!.reason!, /Give it to one, with job.fail/)
   })
 
   test('decides single jobs, and fails the others with what it throws', async () => {

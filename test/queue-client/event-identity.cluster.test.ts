@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ReplayOptions } from '../../packages/dmq-queue/src/index.ts'
+import { ask } from '../harness/http.ts'
 import { until } from '../harness/until.ts'
 import { create, dmq, drain, numbers, scene, useScene, write } from './event-scene.ts'
 import { HOUR_MS, PATIENTLY, QUIETLY } from './scene.ts'
@@ -63,6 +64,7 @@ test('keyBy gives children and repeating jobs their keys, before that of a paren
 
 test('an event without a key goes to the partition of the field by which a queue is ordered', async () => {
   const ordered = await create('accounts', { keyBy: 'account', order: 'key', partitions: 6 })
+  await create('a-later-team', { topic: 'accounts', keyBy: 'n', order: 'key' })
   const source = await create('source')
   await ordered.publish({ account: 'a' }, { key: 'a' })
   for (const n of numbers(6)) {
@@ -80,6 +82,20 @@ test('an event without a key goes to the partition of the field by which a queue
     ],
     [13, 1, 1],
   )
+})
+
+test('so does one that is encoded by a schema', async () => {
+  await create('encoded', { keyBy: 'account', order: 'key', partitions: 6 })
+  const schema = JSON.stringify({ type: 'record', name: 'E', fields: [{ name: 'account', type: 'string' }] })
+  await ask('POST', `${scene.cluster.schemaRegistryUrl}/subjects/encoded-value/versions`, { schema })
+  const source = await create('encoder')
+  for (const n of numbers(6)) {
+    await source.send(n)
+    await drain(source, job => job.publish('encoded', { value: { account: 'a' }, schema: 'latest' }))
+    await scene.cluster.idle(source.name, PATIENTLY)
+  }
+  const partitions = (await scene.cluster.records('encoded')).map(({ partition }) => partition)
+  assert.deepEqual([partitions.length, new Set(partitions).size], [6, 1])
 })
 
 test('a signal that is not kept reaches no later event, whatever its timestamp says', async () => {

@@ -28,7 +28,7 @@ test('only the run that completes writes its events, with keys, headers, bytes a
     job.publish('runs', { key: 'k', value: ++runs, headers: { trace: 't' } })
     await job.sleep('nap', 1)
     if (job.attempt === 1) throw new Error('once more')
-    job.publish('runs', { key: 'k', value: Buffer.from('raw'), format: 'bytes' })
+    job.publish('runs', { key: 'k', value: Buffer.from('raw') })
     job.publish('runs', { key: 'k', value: null })
   }, QUIETLY)
   await queue.result(await queue.send(1))

@@ -326,7 +326,7 @@ describe('the raise to metadata.version 22', () => {
   })
 
   test('keeps no queue a share group while it cannot tell what jobs that has', async () => {
-    await using cluster = await InnerCluster.start(1, {}, { level: 20 })
+    await using cluster = await InnerCluster.start(0, {}, { level: 20 })
     await cluster.write('PATCH', '/configs', { group: 'kept', config: oldConfigOf('kept') })
     await assert.rejects(
       cluster.dmq('features', 'upgrade', '--yes', '--share-group', 'kept'),

@@ -90,13 +90,18 @@ export function jobChanges(link: Link, linkTo: LinkTo) {
 
     promoteJobs: (count = STATUS_LIMITS.page) => moveAll({ state: 'delayed', limit: pageOf(count) }),
 
+    // Unread events go before the waiting jobs, whose place they would take.
     async drain(hasDelayed) {
       for (const state of [
         ...(hasDelayed ? ['delayed' as const] : []),
         'prioritized' as const,
         'waiting' as const,
       ])
-        await removeAll(link, { state, unlessField: NEXT_RUN })
+        await removeAll(link, {
+          state,
+          unlessField: NEXT_RUN,
+          ...(state === 'prioritized' && { skipsUnread: true }),
+        })
     },
 
     async cleanJobsByState(name, timestamp, limit) {

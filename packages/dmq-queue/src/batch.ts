@@ -1,5 +1,5 @@
 import { invalid } from './errors.ts'
-import { Reject } from './handler-errors.ts'
+import { Reject, Retry, WaitFor } from './handler-errors.ts'
 import type { BatchHandler, BatchJob, Job } from './types.ts'
 
 /** Stands for the attempt of one job. */
@@ -12,8 +12,8 @@ export class Batch<Value> {
   /** In their order. Null: its value is still being parsed. */
   readonly #jobs: Map<Member, BatchJob<Value> | null>
   readonly #outcomes = new Map<Member, Outcome>()
-  /** A `Reject` that a step or the children of one job have raised says nothing of the other jobs. */
-  readonly #rejected = new Map<unknown, Member>()
+  /** A verdict that a step or the children of one job have raised says nothing of the other jobs. */
+  readonly #verdicts = new Map<unknown, Member>()
   readonly #ended = Promise.withResolvers<Outcome>()
   #missing: number
   #isOver = false
@@ -37,7 +37,8 @@ export class Batch<Value> {
       this.#outcomes.set(member, outcome)
     }
     const own = (error: unknown): never => {
-      if (error instanceof Reject) this.#rejected.set(error, member)
+      if (error instanceof Reject || error instanceof Retry || error instanceof WaitFor)
+        this.#verdicts.set(error, member)
       throw error
     }
     const { step, addChildren } = job
@@ -57,8 +58,15 @@ export class Batch<Value> {
     const outcome = this.#outcomes.get(member) ?? ofAll
     if (!('error' in outcome)) return outcome.result
     const { error } = outcome
-    if (outcome !== ofAll || (this.#rejected.get(error) ?? member) === member) throw error
-    throw new Error('another job has ended the handler of its batch', { cause: error })
+    if (outcome !== ofAll || this.#verdicts.get(error) === member) throw error
+    if (this.#verdicts.has(error))
+      throw new Retry('another job has ended the handler of its batch', {
+        counts: false,
+        delayMs: 0,
+        cause: error,
+      })
+    if (!(error instanceof WaitFor)) throw error
+    throw invalid('WaitFor would give its children to each job of the batch. Give it to one, with job.fail')
   }
 
   /** Undefined: its handler has not decided this job alone. */

@@ -713,7 +713,7 @@ export type NewEvent = {
   /** Null writes a tombstone. */
   readonly value: unknown
   readonly headers?: Readonly<Record<string, string>> | undefined
-  /** Of the value. Default: `json`. */
+  /** Of the value. Default: `bytes` for a `Uint8Array`, and else `json`. */
   readonly format?: ValueFormat | undefined
   /** The cluster encodes the value as Avro, Protobuf or JSON Schema: with the schema that has this id, or with the latest of the subject `TOPIC-value`. */
   readonly schema?: 'latest' | number | undefined

@@ -256,7 +256,10 @@ export class Copy {
     const subject = { key: ' deletions', text: 'what the source has deleted on purpose is not saved' }
     const found = await this.outages.attempt(subject, async () => {
       const facts = (await this.source.backupFacts?.()) ?? null
-      if (facts === null || !this.source.isCluster) return facts
+      if (facts === null) return null
+      const { until = Number.POSITIVE_INFINITY } = this.options
+      if (!this.source.isCluster)
+        return { ...facts, deletions: facts.deletions.filter(({ at }) => at <= until) }
       // A share consumer makes a group of the name again without a config, which the cluster takes for the sign of a new queue.
       const live = new Set(this.groupCopy.all.map(({ groupId }) => groupId))
       const told = facts.deletions.filter(one => !('queue' in one && live.has(one.queue)))

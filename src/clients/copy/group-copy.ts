@@ -7,6 +7,7 @@ import { type CopyOptions, matches } from './options.ts'
 import type { Outages, Subject } from './outages.ts'
 import { GaveUp } from './patience.ts'
 import type { Planner } from './planner.ts'
+import { shareGroupName } from './renaming.ts'
 import { ShareCopy } from './share-copy.ts'
 
 const READING: Subject = { key: ' read groups', text: 'not all groups are read' }
@@ -34,10 +35,14 @@ export class GroupCopy {
 
   /** All wanted groups as they were read last, also those that read other topics. */
   get all(): readonly SourceGroup[] {
+    const { planner, options } = this.#parts
     // The configs of a queue go only where its log goes. The planner decides that after the groups are read.
-    return this.#all.filter(
-      ({ groupId }) => !this.#parts.planner.isLeftOut(queueLogNameOf(queueOfRedrive(groupId) ?? groupId)),
-    )
+    return this.#all.filter(({ groupId, shares }) => {
+      const log = queueLogNameOf(queueOfRedrive(groupId) ?? groupId)
+      const into = shares?.config?.[DIRECT] === 'true' ? planner.topic(log)?.topic.name : undefined
+      const isApart = into !== undefined && into !== queueLogNameOf(shareGroupName(options.renamed, groupId))
+      return !planner.isLeftOut(log) && !isApart
+    })
   }
 
   /** The groups that have offsets in copied topics. */

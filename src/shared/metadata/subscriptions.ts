@@ -26,6 +26,11 @@ export function startIn(from: string): Start {
   return kind === 'time' ? { time: Number(rest) } : { group: rest }
 }
 
+/** Returns the time of a {@link FROM}; 0: the queue is older than that config. */
+export function createdAtIn(from: string): number {
+  return Number(from.split(' ')[0])
+}
+
 /** True if the queue has been a share group until it got this {@link FROM}. */
 export function isSwitched(from: string): boolean {
   return from !== '' && startIn(from) === 'shareGroup'

@@ -2,7 +2,7 @@
 
 import type { Image } from '../metadata/image.ts'
 import { shareRulesOf } from '../metadata/share-config.ts'
-import { subscriptionsTo } from '../metadata/subscriptions.ts'
+import { createdAtIn, subscriptionsTo } from '../metadata/subscriptions.ts'
 import type { KeyAndValue } from '../protocol/kafka/records.ts'
 import type { Path } from '../schemas/quantities.ts'
 import { isNumber, parsedJson } from './comparison.ts'
@@ -28,11 +28,15 @@ export function keyPathOf({ cluster }: Image, queue: string): Path | null {
 /** Returns the key that chooses the partition of a record. */
 export type PlacingKey = (record: Pick<KeyAndValue, 'key' | 'value'>) => Buffer | null
 
-/** A queue keeps its order only within a partition. So a record without a key goes by the field by which a queue of its topic is ordered. */
+/**
+ * A queue keeps its order only within a partition. So a record without a key goes by the field by which a queue of its topic is ordered:
+ * the oldest such queue, since a later one must not change the order of another.
+ */
 export function placingKeyIn(image: Image, topic: string): PlacingKey {
-  const [path] = subscriptionsTo(image, topic)
-    .filter(queue => shareRulesOf(image.cluster, queue).isOrdered)
-    .map(queue => keyPathOf(image, queue))
-    .filter(one => one !== null)
-  return ({ key, value }) => key ?? (path === undefined ? null : keyOfValue(value, path))
+  const [oldest] = subscriptionsTo(image, topic)
+    .map(queue => shareRulesOf(image.cluster, queue))
+    .flatMap(({ isOrdered, subscription }) => (isOrdered && subscription?.keyBy ? subscription : []))
+    .sort((a, b) => createdAtIn(a.from) - createdAtIn(b.from))
+  const path = oldest === undefined ? null : pathIn(oldest.keyBy)
+  return ({ key, value }) => key ?? (path && keyOfValue(value, path))
 }

@@ -1,5 +1,6 @@
 // An event that a handler publishes, in the form of the REST API.
 
+import { isUint8Array } from 'node:util/types'
 import type { PublishedEvent } from 'dmq-wire/rest/durable-schemas'
 import { contentOfText } from 'dmq-wire/rest/exact-text'
 import type { Content } from 'dmq-wire/rest/record-schemas'
@@ -17,7 +18,8 @@ export function eventOf(topic: string, given: NewEvent, { isLossy }: Codec): Pub
     throw invalid(
       `no topic can have the name ${shown(topic)}; expected up to 249 letters, digits, dots, dashes and underscores`,
     )
-  const { key, value, headers = {}, format = 'json', schema, keySchema, message } = checked('an event', given)
+  const { key, value, headers = {}, schema, keySchema, message, ...rest } = checked('an event', given)
+  const { format = isUint8Array(value) ? 'bytes' : 'json' } = rest
   checkHeaders(headers)
   if (Object.keys(headers).length > HEADERS_MAX) throw invalid(`an event can have ${HEADERS_MAX} headers`)
   if (schema !== undefined && format !== 'json')

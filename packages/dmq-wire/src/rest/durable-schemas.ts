@@ -90,5 +90,9 @@ export const PublishedEvent = object('a record that is written if and only if it
 export type PublishedEvent = Static<typeof PublishedEvent>
 
 /** As it is to be written. */
-export const CheckedEvent = Type.Object(content)
+export const CheckedEvent = Type.Object({
+  ...content,
+  /** Chooses the partition of an event without a key, whose encoded value no longer shows its fields. */
+  placedBy: Type.Optional(content.key),
+})
 export type CheckedEvent = Static<typeof CheckedEvent>

@@ -179,6 +179,7 @@ export const Change = Type.Object(
       object('removes the oldest jobs of a state', {
         ...many,
         unlessField: optional(text('jobs stay in which this field is not empty', 1_000)),
+        skipsUnread: flag('true: the events that the queue has not read yet are skipped first'),
       }),
     ),
     note: optional(

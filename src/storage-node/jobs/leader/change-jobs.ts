@@ -16,6 +16,7 @@ import type { ChangeRequest } from '../store/changes/requests.ts'
 import { applyRequest, mayJoin } from '../store/changes/requests.ts'
 import { ALONE, type Store } from '../store/store.ts'
 import type { OpenTransaction } from '../store/transaction.ts'
+import { skipUnread } from '../subscription/operations.ts'
 import type { TakeRequest } from '../workers/assigner.ts'
 import type { JobLeader } from './job-leader.ts'
 import { changesWithKeys } from './missing-keys.ts'
@@ -32,6 +33,8 @@ export async function changeJobs(
   const { store, flows, dispatch } = leader
   const changes = changesWithKeys(store.broker.clusterView.image, store.queue, given.changes)
   const body = { ...given, changes }
+  if (changes.some(({ removeAll }) => removeAll?.skipsUnread && !removeAll.from))
+    await skipUnread(dispatch.subscription, {})
   const rows = changes.reduce((sum, change) => sum + rowsOfChange(change), 0)
   if (rows > 0 && store.capacity() < rows) await leader.freeCapacity(rowsThatMayFit(leader, changes))
   const raising = changes.some(({ add }) => add?.key != null) && dispatch.barriers.raise()

@@ -1,6 +1,7 @@
 import { backoffMs } from 'dmq-wire/base/backoff'
 import type { CheckedEvent } from 'dmq-wire/rest/durable-schemas'
 import type { OutboxCounts } from 'dmq-wire/rest/queue-view-schemas'
+import { bytesOf } from 'dmq-wire/rest/record-line'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
@@ -23,7 +24,7 @@ const RETRY_MS = { first: 20, max: 2_000 }
 const STUCK_MS = 10_000
 const STUCK_NAMED = 10
 
-type Event = { readonly sequence: number; readonly record: KeyAndValue }
+type Event = { readonly sequence: number; readonly record: KeyAndValue; readonly placedBy: Buffer | null }
 /** It may be in its partition, or not. `sequences` name its events. */
 type Batch = { readonly partition: number; readonly state: BatchState; readonly sequences: readonly number[] }
 type StoredBatches = { readonly batches: readonly Batch[] }
@@ -130,8 +131,8 @@ class TopicOutbox {
     const writer = this.#writer
     const anyPartition = writer.nextPartitionOf(target, new Set())
     const placingKey = placingKeyIn(store.broker.clusterView.image, target.name)
-    const byPartition = Map.groupBy(await this.#nextEvents(), ({ record }) => {
-      const key = placingKey(record)
+    const byPartition = Map.groupBy(await this.#nextEvents(), ({ record, placedBy }) => {
+      const key = placedBy ?? placingKey(record)
       return key === null ? anyPartition : partitionOfKey(key, target.rows.length)
     })
     const bytesMax = Math.min(ROUND.batchBytes, writer.bytesMaxOf(target))
@@ -174,7 +175,7 @@ class TopicOutbox {
       const stored = await store.read(reader => reader.valueAt<CheckedEvent>(row, 'outboxEvent'))
       if (stored === undefined) continue
       const record = recordOfEvent(stored)
-      events.push({ sequence: sequenceOf(row.turn), record })
+      events.push({ sequence: sequenceOf(row.turn), record, placedBy: bytesOf(stored.placedBy ?? null) })
       bytes += contentBytes(record)
       if (bytes >= ROUND.bytes) break
     }

@@ -4,7 +4,7 @@ import { commandLine } from 'dmq-wire/base/command-line'
 import { limitFault, type Usage } from 'dmq-wire/base/durable-limits'
 import { DmqError } from 'dmq-wire/base/errors'
 import type { CheckedEvent, PublishedEvent } from 'dmq-wire/rest/durable-schemas'
-import { contentOf } from 'dmq-wire/rest/record-line'
+import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
 import type { Content } from 'dmq-wire/rest/record-schemas'
 import { onTopic } from 'dmq-wire/security/acl'
 import type { Caller } from 'dmq-wire/security/caller'
@@ -20,6 +20,7 @@ import { batchWith, contentBytes } from '../../../shared/protocol/kafka/records.
 import { seesSubject } from '../../../shared/protocol/rest/subject-rights.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { type Part, withSchemaId } from '../../../shared/schemas/wire.ts'
+import { placingKeyIn } from '../../../shared/where/field-key.ts'
 import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { RECORD_OVERHEAD } from '../../jobs/log/batch-rules.ts'
 import { recordOfEvent } from '../../jobs/store/durable/event-rows.ts'
@@ -121,8 +122,13 @@ export class EventChecks {
     keySchema,
     message,
   }: PublishedEvent): Promise<CheckedEvent> {
+    const isHidden = key === null && schema !== undefined
+    const placedBy = isHidden
+      ? placingKeyIn(this.#context.node.image, topic)({ key, value: bytesOf(value) })
+      : null
     return {
       topic,
+      ...(placedBy && { placedBy: contentOf(placedBy) }),
       key: keySchema === undefined ? key : await this.#encode(topic, 'key', key, keySchema),
       value: schema === undefined ? value : await this.#encode(topic, 'value', value, schema, message),
       headers,

@@ -5,11 +5,12 @@ import type { Soon } from 'dmq-wire/base/soon'
 import type { Change, ChangeOf, ChangeResult } from 'dmq-wire/rest/job-change-schemas'
 import { NEXT_RUN, STATUS_LIMITS } from 'dmq-wire/rest/status-limits'
 import { partRecord } from '../../log/job-keys.ts'
-import { childCount } from '../../rules/family.ts'
+import { CHILD_STATES, childCount } from '../../rules/family.ts'
 import { logAfter, shownLineCount } from '../../rules/job-log.ts'
 import { partsIdOf } from '../../rules/names.ts'
 import { hasLostChildren } from '../../rules/parent-steps.ts'
 import { endRule, isFinished, type Status, stateOf } from '../../rules/status.ts'
+import { linkRowsOf } from '../../rules/table/link-rows.ts'
 import { signal } from '../durable/signals.ts'
 import { stepFault, withoutSteps, withStep } from '../durable/stored-steps.ts'
 import { jobOf } from '../find-job.ts'
@@ -20,7 +21,7 @@ import { add, keyError, sizeError } from './add.ts'
 import type { ChangeContext } from './children.ts'
 import { attach, cancel, detach, reachError, reachFor } from './children.ts'
 import { end } from './end-attempt.ts'
-import { giveOrder, putOrderNote, removedName } from './flow-rows.ts'
+import { giveOrder, putOrderNote, removedName, type StoredLink } from './flow-rows.ts'
 import { forgetMinutes } from './minute-counts.ts'
 import { note, publish, removeNotes } from './notes.ts'
 import { moveAll, removeAll } from './oldest-jobs.ts'
@@ -254,9 +255,22 @@ function cancelBelow(
 ): ChangeResult {
   const { id, children } = status
   if (children === undefined) return { id, count: 0 }
-  const error = reachError(status.id, status.children?.queues, reach)
+  const error =
+    reachError(status.id, status.children?.queues, reach) ?? renamedError(transaction, id, children.number)
   if (error !== null) return error
   if (sparesRunning) giveOrder(transaction, status, 'removeWaiting', reachFor(status, reach))
   else cancel(transaction, status, reach)
   return { id, count: childCount(children) }
+}
+
+/** The links of a renamed copy name the queues of the original, so a cancel would not reach the copies of its children. */
+function renamedError(transaction: Transaction, id: string, family: number): ChangeResult | null {
+  const { table, queue } = transaction.store
+  const [row] = linkRowsOf(table, family, CHILD_STATES, 0, 1)
+  const original = row && transaction.valueAt<StoredLink>(row, 'link')?.parentQueue
+  if (original === undefined || original === queue) return null
+  return refusal(
+    'INVALID_REQUEST',
+    `the flow of ${JSON.stringify(id)} was sent to ${original}, of which ${queue} is a renamed copy, and its children there run on their own. Remove each of them, or purge their queues`,
+  )
 }
