@@ -80,15 +80,12 @@ async function compare(copy: Copy, leftAlone: readonly string[]): Promise<Obstac
     .flatMap(group => groupDifference(group, there.get(group.groupId) ?? []) ?? [])
     .concat(copy.groupCopy.shares.differences(copy.groups))
   const live = isLive ? copy.groups : []
+  // Workers that have just stopped still count for a moment, so waiting may remove this.
+  const working = live
+    .filter(({ shares }) => shares?.hasWorkers)
+    .map(({ groupId }) => `the queue ${groupId} has workers at the source`)
   return {
-    behind: [
-      behind,
-      differing,
-      // Those that have just stopped still count for a moment.
-      live
-        .filter(({ shares }) => shares?.hasWorkers)
-        .map(({ groupId }) => `the queue ${groupId} has workers at the source`),
-    ],
+    behind: [behind, differing, working],
     lasting: [
       copy.faults,
       open,

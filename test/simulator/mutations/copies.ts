@@ -16,7 +16,7 @@ export const COPIES_BUGS: readonly Mutation[] = [
   mutation(
     '--finish moves groups only forward, and does not compare them',
     { file: FINISH, find: 'groupCopy.set(groups, true)', replace: 'groupCopy.set(groups, false)' },
-    { file: FINISH, find: 'behind: [behind, differing]', replace: 'behind: [behind]' },
+    { file: FINISH, find: 'behind: [behind, differing, working]', replace: 'behind: [behind, working]' },
   ),
   mutation('a compacted topic is whole at the end that it had when the run began', {
     file: 'src/clients/copy/partition-copy.ts',

@@ -41,7 +41,7 @@ export const STEPS_BUGS: readonly Mutation[] = [
   mutation(
     'a job that is failed alone gets the outcome of its batch',
     'packages/dmq-queue/src/batch.ts',
-    "if ('error' in outcome) throw outcome.error",
-    "if ('error' in ofAll) throw ofAll.error",
+    "if (!('error' in outcome)) return outcome.result",
+    "if ('error' in ofAll) throw ofAll.error; if (!('error' in outcome)) return outcome.result",
   ),
 ]

@@ -122,7 +122,7 @@ export async function previewOldQueues(
     if (shareGroups.includes(name) && facts === null)
       throw new DmqError(
         'INVALID_REQUEST',
-        `it is not known whether ${name} has jobs that a share group would never run. ${isServed ? 'Try again when its topics have leaders' : `First run: dmq features upgrade --to ${SERVED_FROM}`}`,
+        `it is not known whether ${name} has jobs that a share group would never run. ${isServed ? 'Try again when its topics have leaders' : `First run: ${commandLine('features upgrade', [], { '--to': SERVED_FROM })}`}`,
       )
     if (shareGroups.includes(name) && facts?.hasOwnJobs)
       throw new DmqError(

@@ -5,7 +5,10 @@ import type { Change } from 'dmq-wire/rest/job-change-schemas'
 import type { Descendant } from 'dmq-wire/rest/new-job-schemas'
 import { bytesOf, contentOf } from 'dmq-wire/rest/record-line'
 import type { Image } from '../../../shared/metadata/image.ts'
-import { keyOfValue, keyPathOf } from '../../../shared/where/field-key.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Path } from '../../../shared/schemas/quantities.ts'
+import { keyOfValue } from '../../../shared/where/field-key.ts'
+import { pathIn } from '../../../shared/where/where.ts'
 import type { DueRun } from '../repeating/repeat-rules.ts'
 
 export function changesWithKeys(image: Image, queue: string, changes: readonly Change[]): Change[] {
@@ -33,4 +36,10 @@ export function runsWithKeys(image: Image, queue: string, runs: readonly DueRun[
     ...run,
     record: { ...record, key: record.key ?? keyOfValue(record.value, path) },
   }))
+}
+
+/** Null: its jobs have the keys that they are given. */
+function keyPathOf({ cluster }: Image, queue: string): Path | null {
+  const keyBy = shareRulesOf(cluster, queue).subscription?.keyBy
+  return keyBy ? pathIn(keyBy) : null
 }

@@ -21,13 +21,13 @@ test('where drops the events that do not match, and tombstones', () => {
   assert.deepEqual(['{"type":"a"}', '{"type":"b"}', '{}', null].map(keeps), [true, false, false, false])
 })
 
-test('keyBy takes a field with all its digits, and a job without that field has no key', () => {
+test('keyBy takes a field with all its digits, a job without that field has no key, and a tombstone keeps its own', () => {
   const keyOf = (value: string | null) => made(value, { keyBy: 'c.id' })!.key
   assert.deepEqual(
     ['{"c":{"id":"x"}}', '{"c":{"id":1234567890123456789}}', '{"c":{"id":null}}', '{}', 'text', null].map(
       keyOf,
     ),
-    ['x', '1234567890123456789', null, null, null, null],
+    ['x', '1234567890123456789', null, null, null, 'own'],
   )
 })
 
