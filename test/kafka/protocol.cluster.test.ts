@@ -292,9 +292,12 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     // A negative limit counts as the smallest one.
     const [one] = await read(['large'], { maxBytes: -(2 ** 31) })
     assert.equal(one!.bytes.length, batchBytes)
-    const [inside] = await read(['large'], { fetchOffset: 4 })
-    assert.equal(baseOffsetOf(inside!.bytes), 3)
-    assert.equal(inside!.bytes.length, 2 * batchBytes)
+    // A read from a segment ends before the batches that are still in memory, and a flush may have come between two sends.
+    const inside = await until('the last two batches lie together', async () => {
+      const [found] = await read(['large'], { fetchOffset: 4 })
+      return found!.bytes.length !== batchBytes && found!.bytes
+    })
+    assert.deepEqual([baseOffsetOf(inside), inside.length], [3, 2 * batchBytes])
     for (const [fetchOffset, expected] of [
       [9, 0],
       [10, 1],
