@@ -293,8 +293,12 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     const [one] = await read(['large'], { maxBytes: -(2 ** 31) })
     assert.equal(one!.bytes.length, batchBytes)
     // A read from a segment ends before the batches that are still in memory, and a flush may have come between two sends.
+    let tries = 0
     const inside = await until('the last two batches lie together', async () => {
-      const [found] = await read(['large'], { fetchOffset: 4 })
+      const topic = `inside-${tries++}`
+      await createTopic(cluster, topic)
+      for (const content of contents) await sendBatch(topic, content)
+      const [found] = await read([topic], { fetchOffset: 4 })
       return found!.bytes.length !== batchBytes && found!.bytes
     })
     assert.deepEqual([baseOffsetOf(inside), inside.length], [3, 2 * batchBytes])

@@ -19,7 +19,7 @@ const OWN_TIMES_END = 1_750_000_000_000
 const IGNORED =
   /^(throttleTimeMs|\w*[eE]rrorMessage|documentation|finalizedFeaturesEpoch|totalBytes|usableBytes)$/
 /** Tagged fields that only DMQ's replicas and `dmq copy` get. Clients read their defaults. */
-const OWN = /^(deleteHorizon|isDamaged|unfinished)$/
+const OWN = /^(deleteHorizon|hasWorkers|isDamaged|unfinished)$/
 const PLACES = /^(host|port|clientHost|clusterId|logDir)$/
 const IDS = /^(topicId|producerId|memberId|leader)$/
 const TIMES = /(Timestamp|^timestamp|TimeMs)$/
