@@ -65,6 +65,8 @@ describe('an administrator gives teams their queues', unlessInstalled(CHROMIUM),
     await own.rows('Queues', rows => rows.map(([name]) => name).join() === 'mails')
     await own.go('queues/mails?state=available')
     await own.records('Jobs', ([job]) => job!.Data === '"hello"')
+    // That button waits for the counts, which come apart from the list.
+    await own.sees(/Remove all/)
     assert.deepEqual(await buttonsOf(own), new Set(['Search', 'Remove all', 'Remove']))
     await own.go('queues/mails/subscription')
     await own.rows('Partitions')
@@ -80,6 +82,7 @@ describe('an administrator gives teams their queues', unlessInstalled(CHROMIUM),
 
     await admin.go('queues/mails?state=available')
     await admin.rows('Jobs')
+    await admin.sees(/Remove all/)
     assert.deepEqual(await buttonsOf(admin), new Set(['Limits', 'Pause', 'Search', 'Remove all', 'Remove']))
   })
 
