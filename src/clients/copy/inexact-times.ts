@@ -26,6 +26,7 @@ export function inexactFault(spans: readonly TimeSpan[], until: number): string 
   const span = spans.find(({ from, to }) => from < until && until < to)
   if (span === undefined) return null
   // With milliseconds, since the exact time between two spans may be short.
-  const [from, to] = [span.from, span.to].map(time => new Date(time).toISOString())
+  const from = new Date(span.from).toISOString()
+  const to = new Date(span.to).toISOString()
   return `--until is ${timeText(until)}, but the source had compacted the records of that time before a backup read them, so jobs would be missing or run again. Give ${span.from > 0 ? `${from} or ` : ''}${to}. A backup with --follow has every moment`
 }
