@@ -4,6 +4,9 @@ import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { connect } from '../../packages/dmq-queue/src/index.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
+import type { CallName } from '../../src/storage-node/jobs/leader/leader-client.ts'
+import { startCluster } from '../../src/testing/index.ts'
+import { copy, refusedCopy } from '../harness/copying.ts'
 import { ask } from '../harness/http.ts'
 import { sharedScene } from './delivery-scene.ts'
 import { named, queueIn } from './many-jobs-scene.ts'
@@ -12,13 +15,17 @@ describe('a leader that does not answer', () => {
   const shared = sharedScene(1)
   const urlOf = () => shared.scene.cluster.storage[0]!.url
 
-  /** Lets the next `requests` to the leader go unanswered. */
-  function silence(t: TestContext, requests = Number.POSITIVE_INFINITY): { requests: number } {
+  /** Lets the next `requests` to the leader go unanswered; with `call`, only those of that kind. */
+  function silence(
+    t: TestContext,
+    requests = Number.POSITIVE_INFINITY,
+    call?: CallName,
+  ): { requests: number } {
     const left = { requests }
     const { leaders } = shared.scene.cluster.nodes.running[0]!.jobs
     const askLeader = leaders.ask.bind(leaders)
     t.mock.method(leaders, 'ask', async (...given: Parameters<typeof askLeader>) =>
-      left.requests-- > 0 ? UNKNOWN : askLeader(...given),
+      (call ?? given[0]) === given[0] && left.requests-- > 0 ? UNKNOWN : askLeader(...given),
     )
     return left
   }
@@ -49,5 +56,18 @@ describe('a leader that does not answer', () => {
       if (ids.push(id) === 100) silent.requests = 4
     assert.deepEqual(ids, named('a', 150))
     assert.ok(silent.requests < 0, 'a later page has met the silence')
+  })
+
+  test('keeps dmq copy --finish from opening its queue, which may have workers', async t => {
+    await using target = await startCluster()
+    const queue = await queueIn(shared.scene, 'moved')
+    await queue.send(['a'])
+    const source = `kafka://127.0.0.1:${shared.scene.cluster.kafkaPorts[0]}`
+    const line = `--from ${source} --to ${target.restUrl} --topic moved --finish`
+    const silent = silence(t, Number.POSITIVE_INFINITY, 'countWorkers')
+    assert.match(await refusedCopy(line), /the queue moved has workers .* its leader there does not answer/)
+    silent.requests = 0
+    await copy(line)
+    assert.equal((await target.jobs('moved')).length, 1)
   })
 })

@@ -75,7 +75,7 @@ export type SourceShares = Pick<CopiedShareGroup, 'config' | 'topics'> & {
   /** `lag` is set if the source does not tell its jobs: `next` is the first unfinished offset then. -1: it is not known. */
   readonly partitions: readonly (CopiedShare & { readonly lag?: number })[]
   readonly notes: readonly string[]
-  /** True: it is a queue whose workers run jobs, or have waited for some a moment ago. */
+  /** True: it is a queue whose workers run jobs, or have waited for some a moment ago, or whose leader does not answer. */
   readonly hasWorkers?: boolean
 }
 

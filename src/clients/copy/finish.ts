@@ -83,7 +83,9 @@ async function compare(copy: Copy, leftAlone: readonly string[]): Promise<Obstac
   // Workers that have just stopped still count for a moment, so waiting may remove this.
   const working = live
     .filter(({ shares }) => shares?.hasWorkers)
-    .map(({ groupId }) => `the queue ${groupId} has workers at the source`)
+    .map(
+      ({ groupId }) => `the queue ${groupId} has workers at the source, or its leader there does not answer`,
+    )
   return {
     behind: [behind, differing, working],
     lasting: [

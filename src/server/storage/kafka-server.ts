@@ -81,7 +81,7 @@ export function newKafkaServer(
       delivery,
       schedules,
       cursorOf: (queue, topic) => jobs.cursorOf(queue, topic),
-      hasWorkers: queue => jobs.hasWorkers(queue),
+      mayHaveWorkers: queue => jobs.mayHaveWorkers(queue),
       controller: node.controller,
       createsTopics,
       reauthMs: login?.lifetimeMs ?? 0,

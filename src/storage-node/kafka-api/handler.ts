@@ -34,7 +34,7 @@ export type KafkaContext = {
   readonly delivery: ShareLeaders
   readonly schedules: QueueLogs
   readonly cursorOf: Jobs['cursorOf']
-  readonly hasWorkers: Jobs['hasWorkers']
+  readonly mayHaveWorkers: Jobs['mayHaveWorkers']
   readonly transactions: TransactionCoordinator
   readonly writeCheck: WriteCheck
   readonly markers: Pick<MarkerWriter, 'write'>

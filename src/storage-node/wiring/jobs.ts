@@ -93,11 +93,12 @@ export class Jobs {
     return cursor !== UNKNOWN && cursor.topicId === id ? cursor : null
   }
 
-  /** False also if it is no queue, or its leader does not say. */
-  async hasWorkers(queue: string): Promise<boolean> {
-    const schedule = logOfQueue(this.shares.broker.clusterView.image, queue)
-    const count = schedule === null ? UNKNOWN : await this.leaders.ask('countWorkers', schedule, {})
-    return count !== UNKNOWN && count > 0
+  /** True also if the queue's leader does not answer: a cut-over that went on would run the jobs of its workers twice. */
+  async mayHaveWorkers(queue: string): Promise<boolean> {
+    const queueLog = logOfQueue(this.shares.broker.clusterView.image, queue)
+    if (queueLog === null) return false
+    const count = await this.leaders.ask('countWorkers', queueLog, {})
+    return count === UNKNOWN || count > 0
   }
 
   /** {@link RetentionParts.unfinishedFrom} */

@@ -100,7 +100,7 @@ async function described(
       }),
     }
   })
-  const workers = wantsJobs && (await context.hasWorkers(groupId)) && { hasWorkers: true }
+  const workers = wantsJobs && (await context.mayHaveWorkers(groupId)) && { hasWorkers: true }
   const error = await shard.shares.committed()
   return error === null ? { groupId, topics: answers, ...DONE, ...workers } : failed(shareRefusal(error))
 }
