@@ -104,6 +104,17 @@ describe('dmq copy of a share group', () => {
     )
   }
 
+  test('a queue that runs at the target under the name of the group keeps its own configs', async t => {
+    await createTopic(here, 'orders')
+    await here.configure('mails', { [LIMIT]: '7' })
+    await visit(await Member.join(t, here, 'mails', 'orders'))
+    await there.create({ name: 'mails', topic: 'letters' })
+    const before = await configOf(there, 'mails')
+    const said = await copy(`${from} --to ${there.cluster.url} --topic orders`)
+    assert.match(said, /group mails: it is left alone: the target runs a queue of that name/)
+    assert.deepEqual(await configOf(there, 'mails'), before)
+  })
+
   test('into a cluster: records keep their deliveries and due times, and none moves before --finish', async t => {
     await makeBusy(t, 'mails')
     const line = `${from} --to ${there.cluster.url} --topic mails --topic dlq.mails`
