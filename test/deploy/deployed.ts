@@ -63,8 +63,8 @@ export class Deployed {
     return this.onHosts('systemctl show --value --property InvocationID dmq')
   }
 
-  /** Writes more records with a Kafka client, and checks that it reads all that were ever written, each once. */
-  async checkRecords(): Promise<void> {
+  /** The command of a Kafka client on the laptop, which logs in as the administrator. */
+  get kcat(): string {
     const settings = [
       'security.protocol=SASL_SSL',
       'ssl.ca.location=certs/ca.crt',
@@ -73,7 +73,12 @@ export class Deployed {
       `sasl.password=${this.#secret}`,
     ]
     const brokers = this.hosts.map(({ name }) => `${name}:9092`)
-    const kcat = `kcat -b ${brokers} -t orders -m 120 ${settings.map(one => `-X ${one}`).join(' ')}`
+    return `kcat -b ${brokers} -m 120 ${settings.map(one => `-X ${one}`).join(' ')}`
+  }
+
+  /** Writes more records with a Kafka client, and checks that it reads all that were ever written, each once. */
+  async checkRecords(): Promise<void> {
+    const kcat = `${this.kcat} -t orders`
     const added = Array.from({ length: RECORDS_PER_WRITE }, (_, i) => `record-${this.#records.length + i}`)
     // Keys spread them over all partitions.
     const lines = added.map(value => `${value}:${value}\n`).join('')

@@ -67,6 +67,11 @@ export class Machine {
     assert.fail([`exit code ${code} on ${this.name}: ${script}`, out, err, ...logs].join('\n'))
   }
 
+  /** Returns the words that start these commands in root's shell, for a program that runs beside the test. */
+  command(script: string): [string, ...string[]] {
+    return ['nsenter', ...this.#entering(script)]
+  }
+
   /** Cuts the power. Its disk is never used again. */
   async lose(): Promise<void> {
     process.kill(this.#pid, 'SIGKILL')

@@ -7,8 +7,10 @@ import { after, before, describe, test } from 'node:test'
 import { root } from '../harness/program.ts'
 import { until } from '../harness/until.ts'
 import { Deployed } from './deployed.ts'
+import { JobLoad } from './job-load.ts'
 import type { Machine } from './machines.ts'
 import { Page } from './page.ts'
+import { RecordLoad } from './record-load.ts'
 import { olderRelease, thisRelease } from './releases.ts'
 import { OLD_RELEASE, scratch } from './tools.ts'
 
@@ -251,22 +253,33 @@ describe('the cluster of the deploy page', () => {
   })
 })
 
-test('upgrading: a cluster of the last release, made by its own page, gets the new release, its unit and its level', async () => {
+test('upgrading: a cluster of the last release, made by its own page, gets the new release under load, and loses no record and no job', async t => {
   await using cluster = new Deployed(olderRelease(join(folder.path, 'older'), OLD_RELEASE))
   await cluster.bootAll()
   await cluster.deploy()
   await cluster.checkRecords()
   const steps = new Page('upgrading').blocks('A rolling upgrade', 'install', 'roll', 'raise')
   const { laptop } = cluster
+  using records = await RecordLoad.start(cluster)
+  const jobs = await JobLoad.start(cluster)
 
   cpSync(release.file, laptop.file(`/root/${basename(release.file)}`))
   await cluster.asAdmin(steps.install)
   await laptop.run(steps.roll)
+  await records.goesOn()
+  await jobs.isRefused(/dmq features upgrade/)
   await laptop.run(steps.raise)
   const { supported, finalized } = (await cluster.ask('dmq features list')).find(
     ({ feature }: any) => feature === 'metadata.version',
   )
   assert.ok(finalized > 21)
   assert.equal(finalized, supported.max)
+
+  await Promise.all([records.goesOn(), jobs.goesOn()])
+  const olderLibrary = await jobs.version()
+  await jobs.restart()
+  assert.notEqual(await jobs.version(), olderLibrary)
+  t.diagnostic(`jobs: ${await jobs.check()}`)
+  t.diagnostic(`records: ${await records.check()}`)
   await checkRenewal(cluster)
 })
