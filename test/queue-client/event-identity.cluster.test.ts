@@ -125,11 +125,17 @@ test('a replay by time takes the events with those timestamps wherever they lie,
   await scene.cluster.produce('days', ...eventsAt(3_000, 4), ...eventsAt(2_000, 5))
   await drain(queue)
   async function replayed(options: ReplayOptions): Promise<unknown> {
-    await queue.replay(options)
+    const atMost = await queue.replay(options)
     const days = Map.groupBy(await drain(queue), ({ value }) => value)
-    return Array.from(days, ([day, jobs]) => [day, jobs.length])
+    return [atMost, ...Array.from(days, ([day, jobs]) => [day, jobs.length])]
   }
-  assert.deepEqual(await replayed({ from: new Date(2_000), to: new Date(3_000) }), [[2_000, 1_205]])
-  assert.deepEqual(await replayed({ from: new Date(3_000) }), [[3_000, 6]])
-  assert.deepEqual(await replayed({ from: { 0: 1_202 }, to: { 0: 1_204 } }), [[1_000, 2]])
+  // No event lies before the first of 3,000 ms, so all that run were written late.
+  const day = ['--from', new Date(2_000).toISOString(), '--to', new Date(3_000).toISOString()]
+  assert.match(
+    (await dmq('queue', 'replay', 'days', ...day)).out,
+    /^up to 1,?214 events would run again: the 0 before .* any of the 1214 behind them/,
+  )
+  assert.deepEqual(await replayed({ from: new Date(2_000), to: new Date(3_000) }), [1_214, [2_000, 1_205]])
+  assert.deepEqual(await replayed({ from: new Date(3_000) }), [1_214, [3_000, 6]])
+  assert.deepEqual(await replayed({ from: { 0: 1_202 }, to: { 0: 1_204 } }), [2, [1_000, 2]])
 })

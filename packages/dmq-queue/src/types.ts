@@ -140,7 +140,7 @@ export interface Queue<Value, Result = unknown> {
   ): Promise<string[]>
   /** Writes an event to the queue's topic, for all its queues and consumers. It is stored once, also if its request is retried. Null writes a tombstone. */
   publish(value: Value | null, options?: PublishOptions): Promise<Published>
-  /** Makes new jobs of events that this queue has read. Resolves with the number of offsets from `from` to `to`, which lacks events that were written late. */
+  /** Makes new jobs of events that this queue has read. Resolves with the number of offsets that it reads, and so the most jobs that it can make. */
   replay(options: ReplayOptions): Promise<number>
   /** Cancels the scheduled job with this id, if one still waits. */
   cancel(id: string): Promise<void>

@@ -118,8 +118,10 @@ export const ReplayBody = Type.Object(
 export type ReplayBody = Static<typeof ReplayBody>
 export const Replayed = Type.Object({
   events: Type.Integer({
-    description: 'the offsets that are read again. Aborted records and those that `where` skips give no job',
+    description:
+      'the offsets that are read again: no more jobs than these are made. If `to` is a time, they reach to the first unread event, since an event of that time may have been written late. Events of other times, aborted records and those that `where` skips give no job',
   }),
+  beforeTo: Type.Integer({ description: 'those of these offsets that lie before the first event at `to`' }),
 })
 
 const Database = described(Id, 'the `connection.db` of the program')

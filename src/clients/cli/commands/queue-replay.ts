@@ -9,7 +9,8 @@ import { UNCHANGED } from '../queues/queue-texts.ts'
 
 type ReplayFlags = Pick<ReplayBody, 'from' | 'to'> & { readonly yes?: boolean }
 
-const PLACES = 'a time ago such as 2h, a time in ISO 8601, or offsets by partition such as 0:17,1:5'
+const PLACES =
+  'a time ago such as 2h, a time in ISO 8601, a date (its midnight in UTC), or offsets by partition such as 0:17,1:5'
 
 export function replay(group: Command): void {
   queueCommand(
@@ -17,6 +18,7 @@ export function replay(group: Command): void {
     'replay',
     'make new jobs of events that a queue has read before, with --yes. No other queue runs them',
     'search --from 2h --yes',
+    'search --from 2026-12-24 --to 2026-12-25 --yes',
     'search --from 2026-12-24T18:00:00Z --to 2026-12-24T19:00:00Z --yes',
     'search --from 0:17 --to 0:18 --yes',
   )
@@ -27,11 +29,10 @@ export function replay(group: Command): void {
       onQueue<ReplayFlags>(async ({ client, print }, groupId, { from, to, yes = false }) => {
         const body = { from, to, dryRun: !yes, requestId: randomUUID() }
         const request = requestOf(routes.replayQueue, { params: { groupId }, body })
-        const { events } = (await client.exchange({ ...request, isIdempotent: true })).body
-        const what = `up to ${counted(events, 'event')}${typeof to === 'string' ? ', and any of that time that came late,' : ''}`
-        print({ events, isDone: yes }, () =>
-          yes ? `${what} will run again` : `${what} would run again\n\n${UNCHANGED}`,
-        )
+        const { events, beforeTo } = (await client.exchange({ ...request, isIdempotent: true })).body
+        const late = `: the ${beforeTo} before the first event at ${to}, and any of the ${events - beforeTo} behind them whose timestamp is in the range`
+        const what = `up to ${counted(events, 'event')} ${yes ? 'will' : 'would'} run again${beforeTo < events ? late : ''}`
+        print({ events, beforeTo, isDone: yes }, () => (yes ? what : `${what}\n\n${UNCHANGED}`))
       }),
     )
 }

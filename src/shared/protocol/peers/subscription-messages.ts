@@ -1,7 +1,7 @@
 // From the leader of a queue to the leaders of the topic to which it subscribes, and to that leader about its cursor.
 
 import { DeadFilter } from 'dmq-wire/rest/letter-schemas'
-import { ReplayBody } from 'dmq-wire/rest/queue-schemas'
+import { ReplayBody, Replayed } from 'dmq-wire/rest/queue-schemas'
 import type { SubscriptionView } from 'dmq-wire/rest/queue-view-schemas'
 import Type, { type Static } from 'typebox'
 import { QUEUES_SUBSCRIBE } from '../../metadata/features.ts'
@@ -93,7 +93,7 @@ export const locateOldJob = {
 }
 
 export const replayEvents = {
-  ...toSchedule('subscription-replay', { body: ReplayBody }, Type.Number()),
+  ...toSchedule('subscription-replay', { body: ReplayBody }, Replayed),
   since,
 }
 

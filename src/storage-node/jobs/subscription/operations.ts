@@ -1,7 +1,8 @@
 // What operators do to the events that a queue has read, and to those that it has not.
 
 import { DmqError } from 'dmq-wire/base/errors'
-import type { ReplayBody } from 'dmq-wire/rest/queue-schemas'
+import type { ReplayBody, Replayed } from 'dmq-wire/rest/queue-schemas'
+import type { Static } from 'typebox'
 import { PAST_TIMES, parsePastTime } from '../../../shared/base/past-time.ts'
 import { QUEUES_SUBSCRIBE, requireSupport } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
@@ -100,8 +101,8 @@ async function countBetween(
   return Math.max(0, sumOf(counts.map((count, i) => (count === UNKNOWN ? 0 : i % 2 === 0 ? count : -count))))
 }
 
-/** Resolves with the number of offsets from `from` to `to`. */
-export async function replay(subscription: Subscription, body: ReplayBody): Promise<number> {
+/** Resolves with the number of offsets that it reads, which bounds the number of its jobs. */
+export async function replay(subscription: Subscription, body: ReplayBody): Promise<Static<typeof Replayed>> {
   const { store, cursor, topics } = subscription
   const { now } = store.queueLog
   const topic = await cursor.require()
@@ -117,13 +118,14 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
     throw new DmqError('INVALID_REQUEST', `from is ${body.from}, which is later than to, ${body.to}`)
 
   const gates = store.rules.isOrdered ? await pastGatesOf(topics, topic) : []
-  let events = 0
+  let [events, beforeTo] = [0, 0]
   await change(subscription, topic, latest => {
     const between = replayOf(latest, from, to, now, gates)
     // An event that was written late lies behind those of later times.
     const wanted = times.to === undefined ? between : replayOf(latest, from, [], now, gates)
     const known = latest.requests.find(({ id }) => id === body.requestId)
-    events = known?.events ?? sumOf(leftOf([between], between.next.length))
+    events = known?.events ?? sumOf(leftOf([wanted], wanted.next.length))
+    beforeTo = Math.min(events, sumOf(leftOf([between], between.next.length)))
     if (known !== undefined || body.dryRun || !isBefore(wanted, wanted.ends)) return latest
     if (latest.replays.length < REPLAYS_MAX)
       return withReplay(latest, wanted, { id: body.requestId!, events }, times)
@@ -132,7 +134,7 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
       `${store.queue} has ${REPLAYS_MAX} replays that are not read yet. Let its workers catch up, or purge it`,
     )
   })
-  return events
+  return { events, beforeTo }
 }
 
 /** A partition that is not named has an offset behind all of its records. */

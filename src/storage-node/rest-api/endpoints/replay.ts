@@ -17,5 +17,5 @@ export const handleReplayQueue = storageEndpoint(routes.replayQueueAtStorage, as
   ])
   // This node repeats the call if the leader changes.
   const body = { ...call.body, requestId: call.body.requestId ?? jobs.leaders.newCall() }
-  return { events: await served(schedule, jobs.leaders.ask('replay', schedule, { body }), 'COMMIT_TIMEOUT') }
+  return served(schedule, jobs.leaders.ask('replay', schedule, { body }), 'COMMIT_TIMEOUT')
 })

@@ -25,11 +25,13 @@ export function Replay({ queue, close }: Closable & { readonly queue: QueueView 
     'never',
     round,
   )
-  const events = isComplete && isCurrent ? data?.events : undefined
+  const shown = isComplete && isCurrent ? data : undefined
+  const events = shown?.events
   // A second click after a lost response begins no second replay.
   const requestId = useMemo(() => crypto.getRandomValues(new Uint32Array(4)).join('-'), [range])
   const run = async (): Promise<void> => {
-    if ((await write(routes.replayQueue, dryRun)).events !== events) return setRound(round + 1)
+    // On a busy topic the events behind the range grow all the time, so only those within it must be the same.
+    if ((await write(routes.replayQueue, dryRun)).beforeTo !== shown?.beforeTo) return setRound(round + 1)
     await write(routes.replayQueue, { ...parts, body: { ...range, requestId } })
     close()
   }
@@ -63,6 +65,12 @@ export function Replay({ queue, close }: Closable & { readonly queue: QueueView 
           <p>
             <b>Up to {some(events, 'event')} will run again</b>, as new jobs of this queue. No other queue or
             group gets them.
+          </p>
+        )}
+        {shown && shown.beforeTo < shown.events && (
+          <p>
+            Of these, {count(shown.events - shown.beforeTo)} were written after the range had ended. They run
+            only if their timestamps are within it.
           </p>
         )}
       </ActionForm>
