@@ -133,9 +133,37 @@ test('a replay by time takes the events with those timestamps wherever they lie,
   const day = ['--from', new Date(2_000).toISOString(), '--to', new Date(3_000).toISOString()]
   assert.match(
     (await dmq('queue', 'replay', 'days', ...day)).out,
-    /^up to 1,?214 events would run again: the 0 before .* any of the 1214 behind them/,
+    /^up to 1,?214 events would run again\. 1214 of them lie at or behind the first event of a later time/,
   )
   assert.deepEqual(await replayed({ from: new Date(2_000), to: new Date(3_000) }), [1_214, [2_000, 1_205]])
   assert.deepEqual(await replayed({ from: new Date(3_000) }), [1_214, [3_000, 6]])
   assert.deepEqual(await replayed({ from: { 0: 1_202 }, to: { 0: 1_204 } }), [2, [1_000, 2]])
+})
+
+test('a replay with the ends of a dry run leaves out the events that came since', async () => {
+  const queue = await create('counted')
+  const writeAt = async (...timestamps: number[]) => {
+    await scene.cluster.produce(
+      'counted',
+      ...timestamps.map(timestamp => ({ value: `${timestamp}`, timestamp })),
+    )
+    await drain(queue)
+  }
+  const range = { from: new Date(1_000), to: new Date(2_000) }
+  const replay = async (more: object) =>
+    (
+      await ask('POST', `${scene.cluster.urls[0]}/api/v1/storage/queues/counted/replay`, {
+        ...range,
+        ...more,
+      })
+    ).body
+  await writeAt(1_001, 3_000, 1_002)
+  const shown = await replay({ dryRun: true })
+  assert.deepEqual({ ...shown }, { events: 3, beforeTo: 1, ends: [3] })
+  await writeAt(1_003, 1_004)
+  assert.deepEqual({ ...(await replay({ ends: shown.ends })) }, { ...shown })
+  assert.deepEqual(
+    (await drain(queue)).map(({ value }) => value),
+    [1_001, 1_002],
+  )
 })

@@ -100,6 +100,8 @@ const Place = (description: string) =>
     ],
     { description },
   )
+const Ends = (description: string) =>
+  Type.Array(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }), { description })
 export const ReplayBody = Type.Object(
   {
     from: Place(
@@ -108,6 +110,7 @@ export const ReplayBody = Type.Object(
     to: Type.Optional(
       Place('the first event that is left out. Left out: the first that the queue has not read yet'),
     ),
+    ends: Type.Optional(Ends('those of a dry run: events that the queue has read since then are left out')),
     requestId: Type.Optional(
       Type.String({ maxLength: 100, description: 'a repeat with the same one begins no second replay' }),
     ),
@@ -122,6 +125,7 @@ export const Replayed = Type.Object({
       'the offsets that are read again: no more jobs than these are made. If `to` is a time, they reach to the first unread event, since an event of that time may have been written late. Events of other times, aborted records and those that `where` skips give no job',
   }),
   beforeTo: Type.Integer({ description: 'those of these offsets that lie before the first event at `to`' }),
+  ends: Ends('by partition, the first offset that is not read again'),
 })
 
 const Database = described(Id, 'the `connection.db` of the program')

@@ -30,7 +30,7 @@ export function replay(group: Command): void {
         const body = { from, to, dryRun: !yes, requestId: randomUUID() }
         const request = requestOf(routes.replayQueue, { params: { groupId }, body })
         const { events, beforeTo } = (await client.exchange({ ...request, isIdempotent: true })).body
-        const late = `: the ${beforeTo} before the first event at ${to}, and any of the ${events - beforeTo} behind them whose timestamp is in the range`
+        const late = `. ${events - beforeTo} of them lie at or behind the first event of a later time, and run only if their timestamps are in the range`
         const what = `up to ${counted(events, 'event')} ${yes ? 'will' : 'would'} run again${beforeTo < events ? late : ''}`
         print({ events, beforeTo, isDone: yes }, () => (yes ? what : `${what}\n\n${UNCHANGED}`))
       }),

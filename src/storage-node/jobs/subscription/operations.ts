@@ -118,14 +118,19 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
     throw new DmqError('INVALID_REQUEST', `from is ${body.from}, which is later than to, ${body.to}`)
 
   const gates = store.rules.isOrdered ? await pastGatesOf(topics, topic) : []
-  let [events, beforeTo] = [0, 0]
+  const counted = Array.from(topic.rows, (_, i) =>
+    body.ends ? (body.ends[i] ?? 0) : Number.MAX_SAFE_INTEGER,
+  )
+  const capped = counted.map((end, i) => Math.min(end, to[i] ?? end))
+  let result!: Static<typeof Replayed>
   await change(subscription, topic, latest => {
-    const between = replayOf(latest, from, to, now, gates)
+    const between = replayOf(latest, from, capped, now, gates)
     // An event that was written late lies behind those of later times.
-    const wanted = times.to === undefined ? between : replayOf(latest, from, [], now, gates)
+    const wanted = times.to === undefined ? between : replayOf(latest, from, counted, now, gates)
     const known = latest.requests.find(({ id }) => id === body.requestId)
-    events = known?.events ?? sumOf(leftOf([wanted], wanted.next.length))
-    beforeTo = Math.min(events, sumOf(leftOf([between], between.next.length)))
+    const events = known?.events ?? sumOf(leftOf([wanted], wanted.next.length))
+    const beforeTo = Math.min(events, sumOf(leftOf([between], between.next.length)))
+    result = { events, beforeTo, ends: [...wanted.ends] }
     if (known !== undefined || body.dryRun || !isBefore(wanted, wanted.ends)) return latest
     if (latest.replays.length < REPLAYS_MAX)
       return withReplay(latest, wanted, { id: body.requestId!, events }, times)
@@ -134,7 +139,7 @@ export async function replay(subscription: Subscription, body: ReplayBody): Prom
       `${store.queue} has ${REPLAYS_MAX} replays that are not read yet. Let its workers catch up, or purge it`,
     )
   })
-  return { events, beforeTo }
+  return result
 }
 
 /** A partition that is not named has an offset behind all of its records. */
