@@ -258,4 +258,29 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     const { available, unread } = await scene.describe('search')
     assert.ok(available + unread! >= 2_999)
   })
+
+  test('a replay counts the events that were written late, and leaves those that come after its count', async () => {
+    await scene.create({ name: 'late' })
+    const runs = async (count: number): Promise<unknown[]> => {
+      const jobs = await scene.take('late', count)
+      await scene.acknowledge('late', { accept: jobs.map(({ receipt }) => receipt) })
+      return jobs.map(({ value }) => value)
+    }
+    const eventAt = (value: string, hours: number) => ({ value, timestamp: Date.now() + hours * HOUR_MS })
+    await scene.send('late', [eventAt('1', 0.75), eventAt('2', -0.25)])
+    await runs(2)
+    await using visit = await open('queues/late/subscription')
+    await visit.press('Replay')
+    await visit.sees(
+      /Up to 2 events will run again.*2 lie at or behind the first event of a later time/s,
+      'dialog',
+    )
+
+    await scene.send('late', [eventAt('3', -0.25)])
+    await runs(1)
+    const response = visit.page.waitForResponse(/\/replay\b/)
+    await visit.press('Replay')
+    assert.equal((await (await response).json()).events, 2)
+    assert.deepEqual(await runs(1), ['2'])
+  })
 })
