@@ -73,7 +73,8 @@ describe('an action on jobs takes exactly what was shown', unlessInstalled(CHROM
     await scene.send('held', events(['new-0', 'new-1']))
     await visit.fill({ 'Type ': 'held' })
     await visit.press('Remove')
-    await visit.sees(/jobs removed/)
+    // The line of progress has the same words, and goes on with "so far".
+    await visit.sees(/ jobs removed\./)
     const values: unknown[] = []
     const worker = dmq.queue('held', { format: 'text' }).work(job => void values.push(job.value))
     await until('the new ones have run', async () => values.includes('new-1'))

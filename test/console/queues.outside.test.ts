@@ -250,7 +250,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.sees(/This takes 31 jobs.*State\s+unfinished\s+Key\s+initech/s, 'dialog')
     await visit.fill({ 'Type webhooks to confirm': 'webhooks' })
     await visit.press('Remove')
-    await visit.sees(/31 jobs removed.*all 0/s)
+    await visit.sees(/31 jobs removed\..*all 0/s)
     assert.equal((await queue.counts()).scheduled, 10_000)
     // The queue has scheduled jobs, but this key has none to run now.
     await queue.send(61, { key: 'initech' })
@@ -348,7 +348,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.sees(/^State\s+all, also completed and dead\s+Search\s+spam$/, 'dialog .facts')
     await visit.fill({ 'Type sms to confirm': 'sms' })
     await visit.press('Remove')
-    await visit.sees(/1,100 jobs removed/)
+    await visit.sees(/1,100 jobs removed\./)
     await hasCounts('4', '3')
 
     await visit.go('queues/sms?search=de-')
@@ -411,7 +411,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Retry all matches')
     await visit.sees(/This takes 3 dead jobs, all that match/)
     await visit.press('Retry')
-    await visit.sees(/completed 3\s+dead 1.*3 jobs retried/s)
+    await visit.sees(/completed 3\s+dead 1.*3 jobs retried\./s)
     assert.deepEqual(encoded.splice(0).sort(), clips.slice(0, 3))
 
     await visit.go('queues/{video}?job=4')
